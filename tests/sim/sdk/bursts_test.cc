@@ -1,10 +1,12 @@
-// Scenarios in which many callers compete for one queue or counter.
+// Scenarios in which many callers compete for one recipe.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <deque>
 #include <sstream>
 #include <string>
+#include <vector>
 
 #include "conclave/nonblocking.h"
 #include "sim/sdk/play.h"
@@ -80,7 +82,87 @@ TEST(Bursts, IdleClientsDoNotAllCompeteForEachItem) {
     const int before = transactions_and_reads(apps);
     push_slowly(sim, 20);
     EXPECT_EQ(*items, 40);
-    EXPECT_LE(transactions_and_reads(apps) - before, 6 * 20);
+    EXPECT_LE(transactions_and_reads(apps) - before, 8 * 20);
+  });
+}
+
+TEST(Bursts, IdleClientsShareTheItems) {
+  play_clients(3, [](Simulation& sim, std::deque<App>& apps) {
+    std::vector<std::shared_ptr<int>> shares;
+    for (App& app : apps)
+      app.post({}, [&app, items = shares.emplace_back(std::make_shared<int>())] { poll(app, 1h, items); });
+    push_slowly(sim, 400);
+    for (const auto& share : shares) EXPECT_GE(*share, 40);
+  });
+}
+
+// Each of these callers would need a round trip of its own to learn that nothing is left.
+TEST(Bursts, TriesThatFindNothingEndTogether) {
+  play([](Simulation& sim, const Client& client) {
+    const auto session = conclave::Session::open(client).or_throw();
+    const conclave::Semaphore semaphore(session, "semaphore", 3);
+    semaphore.acquire().or_throw().unlock().or_throw();
+    const conclave::Queue queue(client, "queue");
+    queue.push("item").or_throw();
+    sim.network.distance = 10ms;
+    std::vector<conclave::Lock> permits;
+    int items = 0;
+    int refusals = 0;
+    for (int i = 0; i < 300; ++i) {
+      nonblocking::try_pop(queue, {}, [&](const Result<std::optional<std::string>>& item) {
+        if (item) ++(*item ? items : refusals);
+      });
+      nonblocking::try_acquire(semaphore, {}, [&](Result<std::optional<conclave::Lock>> tried) {
+        if (!tried) return;
+        std::optional<conclave::Lock>& permit = *tried;
+        permit ? permits.push_back(std::move(*permit)) : void(++refusals);
+      });
+    }
+    sim.scheduler.run_for(6s);
+    EXPECT_EQ(items, 1);
+    EXPECT_EQ(permits.size(), 3U);
+    EXPECT_EQ(refusals, 596);
+  });
+}
+
+TEST(Bursts, ReadersThatArriveTogetherAreAdmittedTogether) {
+  play([](Simulation& sim, const Client& client) {
+    const auto writing = conclave::Session::open(client).or_throw();
+    const auto reading = conclave::Session::open(client).or_throw();
+    auto first = conclave::SharedMutex(writing, "lock").lock().or_throw();
+    const auto readers = std::make_shared<std::vector<Result<conclave::Lock>>>();
+    for (int i = 0; i < 100; ++i) {
+      nonblocking::lock_shared(conclave::SharedMutex(reading, "lock"), {.timeout = 3s},
+                               [readers](Result<conclave::Lock> lock) { readers->push_back(std::move(lock)); });
+    }
+    sim.scheduler.run_for(1s);
+    nonblocking::lock(conclave::SharedMutex(writing, "lock"), {.timeout = 3s}, [](const Result<conclave::Lock>&) {});
+    sim.scheduler.run_for(100ms);
+    first.unlock().or_throw();
+    sim.scheduler.run_for(1s);
+    EXPECT_EQ(std::ranges::count_if(*readers, [](const auto& lock) { return lock.has_value(); }), 100);
+    sim.scheduler.run_for(3s);
+  });
+}
+
+// Adds again after each call, and counts the failures.
+void add_with_timeout(App& app, std::chrono::milliseconds timeout, const std::shared_ptr<int>& failures) {
+  if (app.ending()) return;
+  nonblocking::add(conclave::Counter(app.client(), "counter"), 1, {.timeout = timeout},
+                   [&app, timeout, failures](const Result<std::int64_t>& sum) {
+                     *failures += sum ? 0 : 1;
+                     add_with_timeout(app, timeout, failures);
+                   });
+}
+
+TEST(Bursts, CallersThatCanFinishInTimeKeepTheirPlaces) {
+  play_clients(1, [](Simulation& sim, std::deque<App>& apps) {
+    sim.network.distance = 20ms;
+    const auto failures = std::make_shared<int>();
+    for (int i = 0; i < 10; ++i)
+      apps[0].post(i * 200ms, [&app = apps[0], failures] { add_with_timeout(app, 1500ms, failures); });
+    sim.scheduler.run_for(10s);
+    EXPECT_EQ(*failures, 0);
   });
 }
 

@@ -1,5 +1,5 @@
 // Up to `limit` holders at a time, whichever sessions of the cluster they belong to. Fair: granted in the order of
-// arrival. Up to 16 waiters of one session are in the cluster's queue, and its other callers join as those leave.
+// arrival. 16 to 64 waiters of one session are in the cluster's queue, and its other callers join as those leave.
 //
 //   Semaphore exports{session, "semaphores/exports", 3};
 //   auto permit = exports.acquire({.timeout = 30s});

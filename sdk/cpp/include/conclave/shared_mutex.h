@@ -1,6 +1,6 @@
 // A lock for many readers or one writer. Fair: whoever waits is served in the order of arrival, so that readers who
 // keep coming do not shut out a writer. Same keys as etcd's Go client (`recipes.RWMutex`), so both exclude each other.
-// Up to 16 waiters of one session are in the cluster's queue, and its other callers join as those leave.
+// Up to 16 waiting writers of one session are in the cluster's queue, and its other writers join as those leave.
 //
 //   SharedMutex mutex{session, "locks/catalogue"};
 //   auto reading = mutex.lock_shared({.timeout = 30s});  // together with other readers

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "client/calls/kv_tasks.h"
-#include "client/calls/turns.h"
 #include "client/calls/waits.h"
 #include "lock/holder_lookup.h"
 #include "lock/waiter.h"
@@ -55,14 +54,11 @@ Task<Status> drive_waiter(Waiter& waiter, Hold& hold, HolderLookup& holder, Limi
   co_return next ? Status() : fail(std::move(next.error()));
 }
 
-// The callers that share a key keep their order strictly, which nonblocking.h promises.
+// Readers do not wait here: they do not compete, and those that arrive together must be admitted together.
 Task<Result<Turn>> wait_in_session(SessionCore& session, const LockSpec& spec, HolderLookup& holder, Limit limit) {
-  if (!spec.shares_key()) {
-    if (auto turn = session.waiters().try_enter(spec.queue())) co_return std::move(*turn);
-    holder.schedule();
-    co_return co_await take_turn(session.core(), session.waiters(), spec.queue(), limit);
-  }
-  Turn turn = session.queue().enter(spec.name);
+  if (spec.kind == HoldKind::kReadLock) co_return Turn();
+  Turn turn = spec.shares_key() ? session.queue().enter(spec.name)
+                                : session.waiters().enter(spec.queue(), spec.waiting_keys_max());
   if (turn.reached.stop_requested()) co_return turn;
   holder.schedule();
   Status reached = co_await wait_for(session.core(), turn.reached, limit);

@@ -1,10 +1,16 @@
 #include "lock/lock_spec.h"
 
+#include <algorithm>
+
 #include "lock/contenders.h"
 
 namespace conclave::inline v1::internal {
 
 namespace {
+
+// More waiting keys add work to each release; fewer slow down a burst of permits that need no waiting.
+constexpr int kWaitingKeysUsual = 16;
+constexpr int kWaitingKeysMax = 64;
 
 // A writer waits for all older keys, a reader for older writers only.
 LockName keys_for(const LockSpec& spec, SessionCore& session) {
@@ -43,6 +49,10 @@ Status LockSpec::check() const {
 }
 
 std::string LockSpec::queue() const { return name + (kind == HoldKind::kPermit ? "/holders/" : "/"); }
+
+std::size_t LockSpec::waiting_keys_max() const {
+  return static_cast<std::size_t>(std::clamp(limit, kWaitingKeysUsual, kWaitingKeysMax));
+}
 
 std::unique_ptr<Hold> LockSpec::make_hold(const std::shared_ptr<SessionCore>& session, Turn turn) const {
   return std::make_unique<Hold>(session, keys_for(*this, *session), std::move(turn), kind,

@@ -1,6 +1,7 @@
 // What a caller requests, and the keys that this maps to.
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <string>
 
@@ -21,6 +22,8 @@ struct LockSpec {
   std::string queue() const;
   // Whether the session's callers use the same key, one after the other.
   bool shares_key() const { return kind == HoldKind::kLock || kind == HoldKind::kLeadership; }
+  // How many of the session's callers may wait with a key of their own. The others wait in its LocalQueue.
+  std::size_t waiting_keys_max() const;
   // Sends nothing. `turn` is empty unless the key is shared.
   std::unique_ptr<Hold> make_hold(const std::shared_ptr<SessionCore>& session, Turn turn) const;
   std::string subject() const;  // continues "waiting "

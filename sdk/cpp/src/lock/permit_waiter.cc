@@ -156,19 +156,23 @@ Task<Result<bool>> PermitWaiter::try_acquire(Limit limit) {
   while (step_ != Step::kRead) {
     Txn txn = request();
     if (step_ == Step::kEnqueue) {
-      if (contended && !turn->reached.stop_requested())
+      if (contended && !turn->notes)
         turn = co_await take_turn(hold_.session().core(), "try a permit of", hold_.name().name, limit);
       if (!turn) co_return fail(std::move(turn.error()));
+      if (turn->notes && turn->is_refused()) co_return false;
+      const std::uint64_t arrivals = turn->notes ? turn->notes->arrivals.load() : 0;
       const auto room = co_await find_room(limit);
       if (!room) co_return fail(room.error());
       const std::optional<Revision> free_until = *room;
+      if (!free_until && turn->notes) turn->notes->refused = arrivals;
       if (!free_until) co_return false;
       txn.when(compare::create_revision(hold_.name().range).all_with_prefix() < number(*free_until));
     }
     auto result = co_await hold_.run(txn, limit);
     if (!result) co_return fail(std::move(result.error()));
+    const Step sent = step_;
     if (auto advanced = advance(*result); !advanced) co_return fail(std::move(advanced.error()));
-    contended = true;
+    contended = contended || step_ == sent;
   }
   co_return true;
 }

@@ -26,14 +26,14 @@ using testing::TestProxy;
 using testing::TestServer;
 
 constexpr int kCallers = 200;
-constexpr int kSetUpRequests = 40;      // such as those that store a semaphore's limit
+constexpr int kSetUpRequests = 110;     // such as those that store a semaphore's limit
 constexpr auto kKeyCheckInterval = 5s;  // a session reads each of its keys that often
 
 TEST(Bursts, NeedAFewRequestsForEachCaller) {
   const std::map<std::string_view, int> requests_max{
       {"mutex", 2},   {"try_lock", 2},       {"multi_mutex", 4},  {"election", 2},    {"writers", 5},
-      {"readers", 5}, {"semaphore_3", 3},    {"semaphore_50", 3}, {"all_permits", 3}, {"try_acquire", 6},
-      {"counter", 2}, {"idle_pop", 3},       {"queue", 3},        {"try_pop", 4},     {"priority_queue", 4},
+      {"readers", 5}, {"semaphore_3", 3},    {"semaphore_50", 3}, {"all_permits", 3}, {"try_acquire", 8},
+      {"counter", 2}, {"idle_pop", 3},       {"queue", 3},        {"try_pop", 3},     {"priority_queue", 4},
       {"barrier", 1}, {"double_barrier", 6}, {"update", 8},       {"atomically", 8}};
   TestServer server;
   for (const Burst& burst : testing::bursts()) {
@@ -101,7 +101,7 @@ TEST(Bursts, EndAQueuedCallWithoutAnEffect) {
 // The limit is above the number of keys that an acquisition lists at first.
 TEST(Bursts, KeepTheLimitOfALargeSemaphoreAndFewWaitersInTheCluster) {
   constexpr std::size_t kLimit = 150;
-  constexpr int kWaiters = 40;
+  constexpr int kWaiters = 100;
   TestServer server;
   Crowd crowd(server.options(), 1, kWaiters);
   const Semaphore semaphore(crowd.session(0), "semaphore", kLimit);
@@ -116,9 +116,9 @@ TEST(Bursts, KeepTheLimitOfALargeSemaphoreAndFewWaitersInTheCluster) {
       crowd.finish(permit ? permit->commit(Txn().then(op::put("data", ""))).transform([](auto&&) {})
                           : fail(permit.error()));
     });
-  ASSERT_TRUE(eventually([&] { return semaphore.contenders().or_throw().size() >= kLimit + 16; }));
+  ASSERT_TRUE(eventually([&] { return semaphore.contenders().or_throw().size() >= kLimit + 64; }));
   crowd.await_silence();
-  EXPECT_EQ(semaphore.contenders().or_throw().size(), kLimit + 16);
+  EXPECT_EQ(semaphore.contenders().or_throw().size(), kLimit + 64);
   EXPECT_FALSE(crowd.client(0).get("data").or_throw());
   held.pop_back();
   crowd.await(kWaiters);

@@ -19,8 +19,12 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::size_t kComparedItemBytesMax = 1024;  // a pop does not send a larger item back
-// The longest that a consumer leaves a new item to others, after losing one, two or more items in a row.
-constexpr std::array<std::uint64_t, 3> kHeadStartMicrosMax{10'000, 100'000, 200'000};
+// How a waiting consumer treats a new item after losing none, one, two or more in a row.
+struct Restraint {
+  std::uint64_t one_in;  // it competes at once for so few items, which keeps the last winner from getting them all
+  std::uint64_t head_start_micros_max;  // it leaves the others to other clients for a random time
+};
+constexpr std::array<Restraint, 4> kRestraints{{{1, 1}, {4, 10'000}, {16, 100'000}, {32, 200'000}}};
 constexpr std::chrono::milliseconds kPopPauseMax{200};  // between two attempts on a queue that has items
 
 RangeOptions first_item(const QueueOrder& order) {
@@ -80,36 +84,27 @@ std::chrono::nanoseconds within_call(std::chrono::nanoseconds pause, const Limit
   return std::min<std::chrono::nanoseconds>(pause, (limit.deadline - BootClock::now()) / 4);
 }
 
-std::chrono::microseconds head_start(std::size_t losses) {
-  const std::uint64_t longest = kHeadStartMicrosMax.at(std::min(losses, kHeadStartMicrosMax.size()) - 1);
-  return std::chrono::microseconds(random_below(longest));
-}
-
-// These two wait on a queue that was empty at `empty_at`. The queue may be empty again when they return.
-Task<Result<Seen>> await_push(Core& core, const QueueOrder& order, Revision empty_at, Limit limit) {
-  const WatchOptions pushes{
-      .key = order.name + "/", .prefix = true, .from = Revision{number(empty_at) + 1}, .deletes = false};
-  auto change = co_await next_change(core, pushes, limit);
-  if (!change) co_return fail(std::move(change.error()));
-  if (change->gap || change->events.empty()) co_return co_await read_first(core, order, limit);
-  Seen pushed{.item = std::move(change->events.front().kv), .at = change->revision};
-  co_return pushed;
-}
-
-// Sends no request for an item that another consumer takes during its head start.
-Task<Result<Seen>> await_unclaimed(Core& core, const QueueOrder& order, Revision empty_at, std::size_t losses,
-                                   Limit limit) {
-  const ScopedWatch watch(core, {.key = order.name + "/", .prefix = true, .from = Revision{number(empty_at) + 1}});
+// Waits on a queue that was empty at `empty_at`, and may be empty again afterwards. Sends no request for an item that
+// another client takes during its head start.
+Task<Result<Seen>> await_item(Core& core, const QueueOrder& order, Revision empty_at, std::size_t losses, Limit limit) {
+  const Restraint restraint = kRestraints.at(std::min(losses, kRestraints.size() - 1));
+  const ScopedWatch watch(
+      core, {.key = order.name + "/", .prefix = true, .from = Revision{number(empty_at) + 1}, .deletes = losses > 0});
   std::int64_t items = 0;
   TimePoint due = kNever;
   while (BootClock::now() < due) {
     auto batch = co_await next_or_gap(*watch.get(), limit.until(due));
     if (!batch && (batch.error().code != Code::kDeadlineExceeded || limit.expired()))
       co_return fail(std::move(batch.error()));
-    if (!batch || batch->gap) break;
+    if (!batch || batch->gap || batch->events.empty()) break;
+    if (items == 0 && batch->events.front().type == EventType::kPut && random_below(restraint.one_in) == 0) {
+      Seen pushed{.item = std::move(batch->events.front().kv), .at = batch->revision};
+      co_return pushed;
+    }
     for (const Event& event : batch->events) items += event.type == EventType::kDelete ? -1 : (event.created() ? 1 : 0);
+    const std::chrono::microseconds head_start(random_below(restraint.head_start_micros_max));
     if (items == 0) due = kNever;
-    if (items != 0 && due == kNever) due = BootClock::now() + within_call(head_start(losses), limit);
+    if (items != 0 && due == kNever) due = BootClock::now() + within_call(head_start, limit);
   }
   co_return co_await read_first(core, order, limit);
 }
@@ -120,14 +115,10 @@ Task<Result<Seen>> await_unclaimed(Core& core, const QueueOrder& order, Revision
 // the others a random head start.
 Task<Result<std::optional<std::string>>> take_item(Core& core, QueueOrder order, bool wait, Limit limit) {
   const char* operation = wait ? "pop from" : "try to pop from";
-  if (!wait && has_callers(core, operation, order.name)) {  // an empty queue needs no turn
-    const RangeOptions items{.key = order.name + "/", .prefix = true, .count_only = true};
-    const auto counted = co_await read_range(core, items, limit);
-    if (!counted) co_return fail(counted.error());
-    if (counted->count == 0) co_return std::optional<std::string>();
-  }
   const auto turn = co_await take_turn(core, operation, order.name, limit);
   if (!turn) co_return fail(turn.error());
+  if (turn->is_refused()) co_return std::optional<std::string>();
+  const std::uint64_t arrivals = turn->notes->arrivals;
   Backoff backoff(kPopPauseMax);
   std::size_t losses = 0;
   auto now = co_await read_first(core, order, limit);
@@ -137,11 +128,12 @@ Task<Result<std::optional<std::string>>> take_item(Core& core, QueueOrder order,
       if (!claimed || *claimed) co_return claimed;
       ++losses;
     }
-    if (!now->item && !wait) co_return std::optional<std::string>();
-    if (!now->item && losses == 0) {
-      now = co_await await_push(core, order, now->at, limit);
-    } else if (!now->item) {
-      now = co_await await_unclaimed(core, order, now->at, losses, limit);
+    if (!now->item && !wait) {
+      turn->notes->refused = arrivals;
+      co_return std::optional<std::string>();
+    }
+    if (!now->item) {
+      now = co_await await_item(core, order, now->at, losses, limit);
     } else if (losses % 2 == 0) {  // each second attempt needs no read, which lets it beat the last winner
       (void)co_await pause_for(core, within_call(backoff.next(), limit), limit);  // the read reports an interruption
       now = co_await read_first(core, order, limit);

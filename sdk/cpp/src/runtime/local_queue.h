@@ -2,7 +2,9 @@
 // cluster's work for each caller does not depend on how many wait behind it.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <list>
 #include <map>
 #include <memory>
@@ -14,20 +16,28 @@
 
 namespace conclave::inline v1::internal {
 
+// What the callers of one name share while there are any.
+struct TurnNotes {
+  std::atomic<std::uint64_t> arrivals{0};  // the number of the latest caller
+  std::atomic<std::uint64_t> refused{0};   // a read that began after this caller's arrival found nothing to take
+  std::atomic<bool> overloaded{false};     // the last turn ended at its caller's deadline
+};
+
 // A place in a LocalQueue. It is given up when its last copy is destroyed, which may be after the queue.
 struct Turn {
   std::stop_token reached = {};  // fires once the caller may proceed, perhaps while another Turn is destroyed
-  std::shared_ptr<void> place = nullptr;
+  std::shared_ptr<TurnNotes> notes = nullptr;  // also keeps the place
+  std::uint64_t number = 0;
+
+  bool is_refused() const { return number <= notes->refused; }
 };
 
 // Leaving takes constant time and wakes only the next caller. Thread-safe.
 class LocalQueue {
  public:
-  LocalQueue() = default;
-  explicit LocalQueue(std::size_t width) : width_(width) {}  // so many callers of each name proceed at a time
-
-  Turn enter(const std::string& name) { return enter(name, false).value_or(Turn()); }
-  std::optional<Turn> try_enter(const std::string& name) { return enter(name, true); }  // nothing if it would wait
+  // A caller proceeds once fewer than `width` others do.
+  Turn enter(const std::string& name, std::size_t width = 1) { return join(name, width, false).value_or(Turn()); }
+  std::optional<Turn> try_enter(const std::string& name) { return join(name, 1, true); }  // nothing if it would wait
 
  private:
   struct Caller {
@@ -37,7 +47,8 @@ class LocalQueue {
   using Callers = std::list<Caller>;
   struct Line {
     Callers admitted;
-    Callers waiting;  // empty unless `admitted` is full
+    Callers waiting;  // empty if `admitted` is
+    TurnNotes notes;
   };
   using Names = std::map<std::string, Line>;
 
@@ -63,20 +74,20 @@ class LocalQueue {
     }
   };
 
-  std::optional<Turn> enter(const std::string& name, bool only_if_admitted) {
+  std::optional<Turn> join(const std::string& name, std::size_t width, bool only_if_admitted) {
     const MutexGuard lock(state_->mutex);
-    const auto line = state_->names.try_emplace(name).first;
-    const bool admitted = line->second.admitted.size() < width_;
+    const auto entry = state_->names.try_emplace(name).first;
+    Line& line = entry->second;
+    const bool admitted = line.waiting.empty() && line.admitted.size() < width;
     if (!admitted && only_if_admitted) return std::nullopt;
-    Callers& callers = admitted ? line->second.admitted : line->second.waiting;
+    Callers& callers = admitted ? line.admitted : line.waiting;
     const auto caller = callers.emplace(callers.end());
     caller->admitted = admitted;
     if (admitted) caller->reached.request_stop();
-    const auto leave = [state = state_, line, caller](std::nullptr_t) { state->leave(line, caller); };
-    return Turn{.reached = caller->reached.get_token(), .place = {nullptr, leave}};
+    const auto leave = [state = state_, entry, caller](TurnNotes* /*notes*/) { state->leave(entry, caller); };
+    return Turn{.reached = caller->reached.get_token(), .notes = {&line.notes, leave}, .number = ++line.notes.arrivals};
   }
 
-  const std::size_t width_ = 1;
   const std::shared_ptr<State> state_ = std::make_shared<State>();
 };
 

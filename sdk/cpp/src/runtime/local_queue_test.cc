@@ -25,12 +25,12 @@ TEST(LocalQueue, LetsThemThroughInOrderAndWakesOnlyTheNext) {
 }
 
 TEST(LocalQueue, AdmitsAsManyAsItsWidth) {
-  LocalQueue queue(2);
-  const Turn first = queue.enter("a");
-  Turn second = queue.enter("a");
-  Turn third = queue.enter("a");
-  Turn fourth = queue.enter("a");
-  Turn fifth = queue.enter("a");
+  LocalQueue queue;
+  const Turn first = queue.enter("a", 2);
+  Turn second = queue.enter("a", 2);
+  Turn third = queue.enter("a", 2);
+  Turn fourth = queue.enter("a", 2);
+  Turn fifth = queue.enter("a", 2);
   EXPECT_TRUE(second.reached.stop_requested());
   EXPECT_FALSE(third.reached.stop_requested());
   third = {};
@@ -39,9 +39,9 @@ TEST(LocalQueue, AdmitsAsManyAsItsWidth) {
   EXPECT_TRUE(fourth.reached.stop_requested());
   EXPECT_FALSE(fifth.reached.stop_requested());
   fifth = {};
-  EXPECT_FALSE(queue.try_enter("a"));
+  EXPECT_FALSE(queue.enter("a", 2).reached.stop_requested());
   fourth = {};
-  EXPECT_TRUE(queue.try_enter("a"));
+  EXPECT_TRUE(queue.enter("a", 2).reached.stop_requested());
 }
 
 TEST(LocalQueue, KeepsNamesApartAndKnowsWhetherOneIsFree) {

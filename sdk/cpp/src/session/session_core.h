@@ -28,10 +28,6 @@ struct KeyAuditSlot {
   std::shared_ptr<KeyAudit> audit;
 };
 
-// Of one session for one semaphore or SharedMutex. More would add work to each release; fewer would slow down a burst
-// of acquisitions that need not wait.
-constexpr std::size_t kWaitingKeysMax = 16;
-
 class SessionCore final : public ResetListener, public std::enable_shared_from_this<SessionCore> {
  public:
   // Called on each change of state with the session's mutex held: it may only post work elsewhere.
@@ -84,7 +80,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   const std::uint64_t epoch_;  // of the history in which the lease was granted
   const Listener listener_;
   LocalQueue queue_;
-  LocalQueue waiters_{kWaitingKeysMax};
+  LocalQueue waiters_;
   LocalQueue wait_warnings_;
   std::atomic<std::uint64_t> last_key_number_{0};
   KeyAuditSlot key_audit_;

@@ -13,8 +13,8 @@ namespace conclave::inline v1::internal {
 
 class Core;
 
-// The second attempt follows at once. Before the third, the client's callers for one key take turns. Since a function
-// may never return, a caller waits for its turn only for a while.
+// The second attempt follows at once. For each later one, the client's callers for one key pause and then take turns.
+// Since a function may never return, a caller waits for its turn only for a while.
 class Conflicts {
  public:
   Conflicts(Core& core, std::chrono::milliseconds pause_max, Limit limit);

@@ -11,34 +11,32 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
-constexpr std::chrono::seconds kTimeForTurn{1};  // or half of a shorter timeout
+constexpr std::chrono::seconds kTimeForTurn{1};          // or half of a shorter timeout
+constexpr std::chrono::milliseconds kDeadlineMargin{5};  // a request may fail this long before its deadline
 
-std::string subject_of(const char* operation, const std::string& name) { return std::string(operation) + " " + name; }
+Turn noting_overload(Turn turn, TimePoint deadline) {
+  const auto end = [place = turn.notes, deadline](TurnNotes* notes) mutable {
+    notes->overloaded = BootClock::now() >= deadline - kDeadlineMargin;
+    place = nullptr;
+  };
+  turn.notes = {turn.notes.get(), end};
+  return turn;
+}
 
 }  // namespace
 
-Task<Result<Turn>> take_turn(Core& core, LocalQueue& queue, std::string name, Limit limit) {
-  Turn turn = queue.enter(name);
+Task<Result<Turn>> take_turn(Core& core, const char* operation, const std::string& name, Limit limit) {
+  const std::string subject = std::string(operation) + " " + name;
+  Turn turn = core.turns().enter(subject);
   if (!turn.reached.stop_requested() && limit.deadline != kNever) {
     const auto needed = std::min<BootClock::duration>((limit.deadline - BootClock::now()) / 2, kTimeForTurn);
     const Status in_time = co_await wait_for(core, turn.reached, limit.until(limit.deadline - needed));
-    if (!in_time) turn = queue.enter(name);
+    if (!in_time && turn.notes->overloaded) turn = core.turns().enter(subject);
   }
   Status reached = co_await wait_for(core, turn.reached, limit);
-  if (!reached) co_return fail(std::move(reached.error()));
-  co_return turn;
-}
-
-Task<Result<Turn>> take_turn(Core& core, const char* operation, const std::string& name, Limit limit) {
-  const std::string subject = subject_of(operation, name);
-  auto turn = co_await take_turn(core, core.turns(), subject, limit);
-  if (turn) co_return turn;
-  co_return fail(explain_timeout(std::move(turn.error()),
+  if (reached) co_return noting_overload(std::move(turn), limit.deadline);
+  co_return fail(explain_timeout(std::move(reached.error()),
                                  "timed out waiting to " + subject + ", behind other calls of this client"));
-}
-
-bool has_callers(Core& core, const char* operation, const std::string& name) {
-  return !core.turns().try_enter(subject_of(operation, name));
 }
 
 }  // namespace conclave::inline v1::internal

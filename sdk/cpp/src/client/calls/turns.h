@@ -1,4 +1,4 @@
-// Waiting in a LocalQueue, for callers whose requests would otherwise conflict with each other.
+// Lets the callers of one client take turns where their requests would conflict with each other.
 #pragma once
 
 #include <string>
@@ -12,14 +12,10 @@ namespace conclave::inline v1::internal {
 
 class Core;
 
-// Returns a turn that is reached. Its errors have kNothingHappened.
+// Waits behind the other callers of one operation, such as "add to", on one name. Its errors have kNothingHappened.
 //
-// A caller that is about to time out moves to the end once. If calls arrive faster than they complete, each would
-// otherwise get its turn just before its deadline, and none would succeed.
-Task<Result<Turn>> take_turn(Core& core, LocalQueue& queue, std::string name, Limit limit);
-
-// The same among the client's callers of one operation, such as "add to", on one name.
+// If calls arrive faster than they complete, each gets its turn just before its deadline, and none succeeds. Once a
+// turn has ended that way, callers with little time left therefore move to the end.
 Task<Result<Turn>> take_turn(Core& core, const char* operation, const std::string& name, Limit limit);
-bool has_callers(Core& core, const char* operation, const std::string& name);  // whether that would wait
 
 }  // namespace conclave::inline v1::internal
