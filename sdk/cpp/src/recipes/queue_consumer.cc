@@ -87,7 +87,9 @@ std::chrono::nanoseconds within_call(std::chrono::nanoseconds pause, const Limit
 // Waits on a queue that was empty at `empty_at`, and may be empty again afterwards. Sends no request for an item that
 // another client takes during its head start.
 Task<Result<Seen>> await_item(Core& core, const QueueOrder& order, Revision empty_at, std::size_t losses, Limit limit) {
-  const Restraint restraint = kRestraints.at(std::min(losses, kRestraints.size() - 1));
+  // After a long pause, a client confirms its ID before it writes. It therefore competes for two items in a row.
+  const bool second_try = losses >= kRestraints.size() && losses % 2 == 0;
+  const Restraint restraint = kRestraints.at(second_try ? 0 : std::min(losses, kRestraints.size() - 1));
   const ScopedWatch watch(
       core, {.key = order.name + "/", .prefix = true, .from = Revision{number(empty_at) + 1}, .deletes = losses > 0});
   std::int64_t items = 0;
