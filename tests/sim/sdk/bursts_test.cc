@@ -145,6 +145,21 @@ TEST(Bursts, ReadersThatArriveTogetherAreAdmittedTogether) {
   });
 }
 
+TEST(Bursts, WaitsThatTimeOutDoNotDelayTheOthers) {
+  play([](Simulation& sim, const Client& client) {
+    const auto session = conclave::Session::open(client).or_throw();
+    const conclave::Mutex mutex(session, "lock");
+    sim.network.distance = 10ms;
+    const auto served = std::make_shared<int>();
+    for (int i = 0; i < 3000; ++i) {
+      nonblocking::lock(mutex, {.timeout = 900ms - i * 7 % 900 * 1ms},
+                        [served](const Result<conclave::Lock>& lock) { *served += lock ? 1 : 0; });
+    }
+    sim.scheduler.run_for(3s);
+    EXPECT_GE(*served, 10);  // each takes two round trips
+  });
+}
+
 // Adds again after each call, and counts the failures.
 void add_with_timeout(App& app, std::chrono::milliseconds timeout, const std::shared_ptr<int>& failures) {
   if (app.ending()) return;

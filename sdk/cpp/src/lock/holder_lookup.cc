@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/calls/kv_tasks.h"
+#include "client/calls/waits.h"
 #include "lock/contenders.h"
 #include "runtime/guarded.h"
 
@@ -12,6 +13,8 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::chrono::milliseconds kLookupLead{500};
+// Of one client for one name. The reads of thousands of expiring waits would delay the callers that can still succeed.
+constexpr std::size_t kLookupsAtOnce = 4;
 
 constexpr const char* kOwnSession = "; that is this very session, and locks are not re-entrant";
 
@@ -51,9 +54,17 @@ class HolderLookup::Reader : public std::enable_shared_from_this<Reader> {
     return oldest_;
   }
 
-  Task<void> read(TimePoint deadline) {
+  Task<void> read_in_turn(TimePoint deadline) {
+    const Turn turn = core().turns().enter("find the holder of " + spec_.name, kLookupsAtOnce);
+    const Status reached = co_await wait_for(core(), turn.reached, Limit(deadline, ended_.get_token()));
+    if (reached) (void)co_await read(deadline);
+  }
+
+  // Returns whether the cluster has responded.
+  Task<bool> read(TimePoint deadline) {
     auto found = co_await read_range(core(), oldest_key(spec_.queue()), Limit(deadline, ended_.get_token()));
     if (found && !found->kvs.empty()) remember(std::move(found->kvs.front()));
+    co_return found.has_value();
   }
 
   Task<void> warn() {
@@ -61,11 +72,12 @@ class HolderLookup::Reader : public std::enable_shared_from_this<Reader> {
     const std::optional<Turn> turn = session_->wait_warnings().try_enter(spec_.name);
     if (!turn) co_return;
     core().loop().at(after(core().tuning().long_wait), [turn] {});
-    co_await read(after(core().call_timeout()));
+    const bool responded = co_await read(after(core().call_timeout()));
     if (ended_.stop_requested()) co_return;
     const std::optional<KeyValue> holder = oldest();
     std::string text = "still waiting " + spec_.subject() + " after " + format_wait(core().tuning().long_wait) + ": ";
-    text += holder ? describe_blocker(spec_, *holder, true) : "the holder cannot be read";
+    const char* unknown = responded ? "it has just been released" : "the holder cannot be read";
+    text += holder ? describe_blocker(spec_, *holder, true) : unknown;
     if (holder && holder->lease == session_->lease()) text += kOwnSession;
     core().log(LogLevel::kWarning, std::move(text));
   }
@@ -104,8 +116,8 @@ void HolderLookup::schedule() {
   TimePoint read_at = kNever;
   if (deadline_ != kNever) {
     read_at = deadline_ - std::min<BootClock::duration>((deadline_ - BootClock::now()) / 2, kLookupLead);
-    read_timer_ =
-        core.loop().at(read_at, [reader = reader_, deadline = deadline_] { reader->start(reader->read(deadline)); });
+    read_timer_ = core.loop().at(
+        read_at, [reader = reader_, deadline = deadline_] { reader->start(reader->read_in_turn(deadline)); });
   }
   // Candidates are meant to wait, and a wait that is about to time out names the holder anyway.
   const TimePoint warn_at = after(core.tuning().long_wait);

@@ -189,7 +189,7 @@ Task<Result<Revision>> BarrierEntry::withdraw(Error why) {
 
 Status BarrierEntry::check_room(std::ptrdiff_t present) const {
   if (present < count_) return {};
-  return fail(Code::kResourceExhausted, own_.name().name + ": " + std::to_string(present) +
+  return fail(Code::kResourceExhausted, own_.name().name + ": " + std::to_string(count_) +
                                             " participants have already entered, and not all have left");
 }
 

@@ -19,8 +19,9 @@ namespace conclave::inline v1::internal {
 // What the callers of one name share while there are any.
 struct TurnNotes {
   std::atomic<std::uint64_t> arrivals{0};  // the number of the latest caller
-  std::atomic<std::uint64_t> refused{0};   // a read that began after this caller's arrival found nothing to take
-  std::atomic<bool> overloaded{false};     // the last turn ended at its caller's deadline
+  std::atomic<std::uint64_t> turns_ended{0};
+  std::atomic<std::uint64_t> refused{0};  // a read that began after this caller's arrival found nothing to take
+  std::atomic<bool> overloaded{false};    // the last turn ended at its caller's deadline
 };
 
 // A place in a LocalQueue. It is given up when its last copy is destroyed, which may be after the queue.
@@ -63,6 +64,7 @@ class LocalQueue {
         Line& line = name->second;
         const bool admitted = caller->admitted;
         (admitted ? line.admitted : line.waiting).erase(caller);
+        if (admitted) ++line.notes.turns_ended;
         if (admitted && !line.waiting.empty()) {
           line.admitted.splice(line.admitted.end(), line.waiting, line.waiting.begin());
           line.admitted.back().admitted = true;

@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/calls/turns.h"
 #include "client/calls/waits.h"
 #include "client/core.h"
 #include "runtime/blocking.h"
 
 namespace conclave::inline v1::internal {
+
+namespace {
+constexpr std::chrono::seconds kTurnStalledAfter{1};  // or half of the remaining time
+}
 
 Conflicts::Conflicts(Core& core, std::chrono::milliseconds pause_max, Limit limit)
     : core_(core), limit_(std::move(limit)), backoff_(pause_max) {}
@@ -19,12 +22,21 @@ Result<bool> Conflicts::await_attempt(const std::string& key) {
   turn_ = {};
   if (auto paused = run_blocking(pause_for(core_, backoff_.next(), limit_)); !paused)
     return fail(std::move(paused.error()));
-  const TimePoint now = BootClock::now();
-  const auto longest = std::min<BootClock::duration>((limit_.deadline - now) / 2, core_.step_timeout());
-  auto turn = run_blocking(take_turn(core_, "update", key, limit_.until(now + longest)));
-  if (!turn && turn.error().code != Code::kDeadlineExceeded) return fail(std::move(turn.error()));
-  turn_ = std::move(turn).value_or(Turn());
+  if (auto waited = await_turn(key); !waited && waited.error().code != Code::kDeadlineExceeded)
+    return fail(std::move(waited.error()));
   return false;
+}
+
+Status Conflicts::await_turn(const std::string& key) {
+  Turn turn = core_.turns().enter("update " + key);
+  const auto interval = std::min<BootClock::duration>((limit_.deadline - BootClock::now()) / 2, kTurnStalledAfter);
+  while (true) {
+    const std::uint64_t ended = turn.notes->turns_ended;
+    Status waited = run_blocking(wait_for(core_, turn.reached, limit_.until(BootClock::now() + interval)));
+    if (waited) turn_ = turn;
+    if (waited || waited.error().code != Code::kDeadlineExceeded) return waited;
+    if (limit_.expired() || turn.notes->turns_ended == ended) return waited;
+  }
 }
 
 }  // namespace conclave::inline v1::internal

@@ -14,7 +14,7 @@ namespace conclave::inline v1::internal {
 class Core;
 
 // The second attempt follows at once. For each later one, the client's callers for one key pause and then take turns.
-// Since a function may never return, a caller waits for its turn only for a while.
+// Since a function may never return, a caller waits only as long as other turns end.
 class Conflicts {
  public:
   Conflicts(Core& core, std::chrono::milliseconds pause_max, Limit limit);
@@ -25,6 +25,8 @@ class Conflicts {
   int count() const { return count_; }
 
  private:
+  Status await_turn(const std::string& key);
+
   Core& core_;
   const Limit limit_;
   Backoff backoff_;
