@@ -159,7 +159,7 @@ TABLE = [
           "  bool asks = is_uncertain(error) && !is_final();")),
     ]),
     Mutation("rebuild_reads_wrong_revision", "a rebuilt response has the new values as the previous ones", SDK + SCENARIOS, [
-        (SRC + "client/identity/rebuild.cc", "outcome) ? 1 : 0)};", "outcome) ? 0 : 0)};"),
+        (SRC + "client/identity/rebuild.cc", "outcome.result) ? 1 : 0)};", "outcome.result) ? 0 : 0)};"),
     ]),
     Mutation("direct_change_is_repeatable", "an add or pop of an evicted client takes its own write for another's", SDK, [
         (SRC + "lock/direct_protocol.cc", "txn, Effect::kOnce, limit", "txn, Effect::kIdempotent, limit"),
