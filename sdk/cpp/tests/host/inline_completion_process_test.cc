@@ -123,7 +123,9 @@ TEST_F(InlineCompletion, DestroyingASessionStartsNoCallbackToWaitFor) {
 }
 
 TEST_F(InlineCompletion, ResponseMayEndTheClient) {
+  server_.pause();  // a fast response may run the handler inside the call, where it would wait for this thread
   nonblocking::get(*client_, "k", {}, last_owner(client_));
+  server_.resume();
   expect_handler_ends_client();
 }
 
