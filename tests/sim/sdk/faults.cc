@@ -42,13 +42,18 @@ void Faults::repeat(Fault fault, Time interval_max, const Work& inject) {
   });
 }
 
+// A member that is restarting has no process to freeze, and will serve requests as soon as it is up.
+void Faults::strike(std::size_t member, void (Members::*fault)(std::size_t)) {
+  (*sim_.members.*fault)(member);
+  sim_.network.hold_requests(member, fault == &Members::freeze && sim_.members->process(member) != 0);
+}
+
 void Faults::break_member(void (Members::*fault)(std::size_t)) {
   const std::size_t member = sim_.dice.below(broken_.size());
   if (broken_[member] || member == sim_.plan.doomed_member) return;
   broken_[member] = true;
   sim_.journal.note("at m" + std::to_string(member));
-  (*sim_.members.*fault)(member);
-  sim_.network.hold_requests(member, fault == &Members::freeze);
+  strike(member, fault);
   sim_.after(sim_.dice.spread(200ms, kOutageMax), [this, member] { recover_member(member); });
 }
 
@@ -66,9 +71,7 @@ void Faults::doom_member(std::size_t member) {
   if (sim_.dice.one_in(4)) {
     const auto fault = sim_.dice.pick({&Members::freeze, &Members::power_off, &Members::isolate});
     sim_.journal.note("m" + std::to_string(member) + " is permanently frozen, powered off or isolated");
-    (*sim_.members.*fault)(member);
-    sim_.network.hold_requests(member, fault == &Members::freeze);
-    return;
+    return strike(member, fault);
   }
   const auto defect = sim_.dice.pick({kSlowDisk, kHungLog, kHungStore, kHungRaft, kCannotSend, kCannotReceive});
   sim_.journal.note("m" + std::to_string(member) + " gets defect " + std::to_string(static_cast<int>(defect)));

@@ -19,6 +19,7 @@ class Faults {
 
  private:
   void repeat(Fault fault, Time interval_max, const Work& inject);
+  void strike(std::size_t member, void (Members::*fault)(std::size_t));
   void break_member(void (Members::*fault)(std::size_t));
   void recover_member(std::size_t member);
   void doom_member(std::size_t member);
