@@ -11,6 +11,7 @@
 #include "conclave/counter.h"
 #include "conclave/mutex.h"
 #include "conclave/nonblocking.h"
+#include "conclave/semaphore.h"
 #include "conclave/watch.h"
 #include "sim/sdk/play.h"
 
@@ -356,6 +357,26 @@ TEST(Scenario, AnIncompleteResponseIsRebuiltUnlessItsHistoryIsCompacted) {
     sim.after(100ms, [&sim] { sim.members->compact(sim.history().revision()); });
     EXPECT_EQ(replace("second").error().outcome, conclave::Outcome::kMayHaveHappened);
     EXPECT_EQ(sim.history().puts("data", "second").size(), 1U);
+  });
+}
+
+// The contenders make the response too large to be stored with the client's ID.
+TEST(Scenario, ARefusedResendStillSaysWhyTheOutcomeIsUnknown) {
+  play_on({.authentication = true}, [](Simulation& sim, const conclave::Client& client) {
+    const auto session = conclave::Session::open(client, {.ttl = 60s}).or_throw();
+    const conclave::Semaphore semaphore(session, std::string(1000, 's'), 10);
+    const auto first = semaphore.acquire().or_throw(), second = semaphore.acquire().or_throw();
+    sim.network.lose_next_response();
+    sim.after(100ms, [&sim] { sim.members->write({{.key = "later", .value = ""}}); });
+    sim.after(200ms, [&sim] {
+      sim.members->compact(sim.history().revision());
+      sim.members->permit(Members::Permission::kRead);
+    });
+    const auto third = semaphore.acquire();
+    ASSERT_FALSE(third);
+    EXPECT_EQ(third.error().code, conclave::Code::kPermissionDenied);
+    EXPECT_EQ(third.error().outcome, conclave::Outcome::kMayHaveHappened);
+    EXPECT_TRUE(third.error().message.starts_with("the write was applied at revision")) << third.error().message;
   });
 }
 

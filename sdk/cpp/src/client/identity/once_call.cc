@@ -42,8 +42,11 @@ bool OnceCall::serves(const Request& request) {
 }
 
 void OnceCall::conclude(Result<Reply>& result) {
-  if (result) result->uncertain = result->uncertain || uncertain_;
-  if (!result && uncertain_) result.error().outcome = Outcome::kMayHaveHappened;
+  if (result && uncertainty_) result->uncertain = true;
+  if (!result && uncertainty_ && !is_uncertain(result.error())) {
+    result.error().outcome = Outcome::kMayHaveHappened;
+    result.error().message = *uncertainty_ + "; sending the write again failed: " + result.error().message;
+  }
   release_results_when_idle(*core_);
 }
 
@@ -217,7 +220,7 @@ Task<Status> OnceCall::check_same_history(const Ticket& ticket) {
 
 bool OnceCall::may_resend(const Error& error) {
   if ((is_uncertain(error) && request_.effect == Effect::kOnce) || ++resends_ > kResendsMax) return false;
-  uncertain_ = uncertain_ || is_uncertain(error);
+  if (is_uncertain(error)) uncertainty_ = error.message;
   return true;
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "client/calls/pending_call.h"
 #include "client/identity/envelope.h"
@@ -33,7 +34,7 @@ class OnceCall final : public PendingCall {
   CallPolicy unbudgeted() const;
 
   int resends_ = 0;
-  bool uncertain_ = false;  // the write may have been applied under an earlier ticket
+  std::optional<std::string> uncertainty_;  // why the write may have been applied under an earlier ticket
 };
 
 }  // namespace conclave::inline v1::internal
