@@ -91,8 +91,31 @@ TEST(Bursts, IdleClientsShareTheItems) {
     std::vector<std::shared_ptr<int>> shares;
     for (App& app : apps)
       app.post({}, [&app, items = shares.emplace_back(std::make_shared<int>())] { poll(app, 1h, items); });
-    push_slowly(sim, 400);
-    for (const auto& share : shares) EXPECT_GE(*share, 40);
+    push_slowly(sim, 1600);  // a client wins about 30 in a row
+    for (const auto& share : shares) EXPECT_GE(*share, 160);
+  });
+}
+
+// The consumer has lost so many items that it leaves a single new one to others for up to 200 ms.
+TEST(Bursts, ABacklogShortensTheHeadStartOfOtherClients) {
+  play_clients(1, [](Simulation& sim, std::deque<App>& apps) {
+    sim.network.distance = 5ms;
+    const auto items = std::make_shared<int>();
+    apps[0].post({}, [&app = apps[0], items] { poll(app, 1h, items); });
+    sim.scheduler.run_for(1s);
+    for (int round = 0; round < 10; ++round) {
+      for (int i = 0; i < 50; ++i) {
+        sim.members->write({{"queue/lost", "item"}});
+        sim.scheduler.run_for(5ms);
+        sim.members->write({{"queue/lost", std::nullopt}});
+        sim.scheduler.run_for(50ms);
+      }
+      const int before = *items;
+      for (int i = 0; i < 10; ++i) sim.members->write({{"queue/" + std::to_string(i), "item"}});
+      sim.scheduler.run_for(80ms);
+      EXPECT_GT(*items, before) << "round " << round;
+      sim.scheduler.run_for(1s);
+    }
   });
 }
 

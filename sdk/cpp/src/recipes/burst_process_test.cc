@@ -1,11 +1,15 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
+#include <atomic>
 #include <chrono>
 #include <future>
 #include <map>
 #include <numeric>
+#include <stop_token>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "conclave/nonblocking.h"
@@ -124,6 +128,42 @@ TEST(Bursts, KeepTheLimitOfALargeSemaphoreAndFewWaitersInTheCluster) {
   crowd.await(kWaiters);
   EXPECT_EQ(crowd.errors(), std::vector<Error>());
   EXPECT_EQ(crowd.client(0).get("data").or_throw().value().version, kWaiters);
+}
+
+// The queue keeps moving, but needs 8 s for each round.
+TEST(Bursts, GiveAnUpdateAnAttemptBeforeItsDeadline) {
+  constexpr int kSlowCallers = 20;
+  TestServer server;
+  const Client client = server.client();
+  std::stop_source stop;
+  std::atomic<int> queued = 0;
+  const auto keep_losing = [&] {
+    int attempt = 0;
+    const auto lose = [&](Stm& stm) -> Status {
+      if (const auto read = stm.get("key"); !read) return fail(read.error());  // when the call is stopped
+      (void)client.put("key", "other").or_throw();
+      if (++attempt == 2) ++queued;
+      if (attempt > 2) std::this_thread::sleep_for(400ms);
+      stm.put("result", "slow");
+      return {};
+    };
+    (void)atomically(client, lose, {.call = {.timeout = 1min, .stop = stop.get_token()}});
+  };
+  std::array<std::jthread, kSlowCallers> slow;
+  for (std::jthread& thread : slow) thread = std::jthread(keep_losing);
+  EXPECT_TRUE(eventually([&] { return queued == kSlowCallers; }));
+  int attempt = 0;
+  const auto lose_twice = [&](Stm& stm) -> Status {
+    if (++attempt <= 2) {
+      (void)stm.get("key").or_throw();
+      (void)client.put("key", "other").or_throw();
+    }
+    stm.put("result", "fast");
+    return {};
+  };
+  (void)atomically(client, lose_twice, {.call = {.timeout = 4s}});
+  stop.request_stop();
+  EXPECT_EQ(attempt, 3);
 }
 
 TEST(Bursts, OutlastAnAtomicFunctionThatNeverReturns) {

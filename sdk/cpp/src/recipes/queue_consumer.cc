@@ -85,7 +85,7 @@ std::chrono::nanoseconds within_call(std::chrono::nanoseconds pause, const Limit
 }
 
 // Waits on a queue that was empty at `empty_at`, and may be empty again afterwards. Sends no request for an item that
-// another client takes during its head start.
+// another client takes during its head start, which shrinks as items pile up.
 Task<Result<Seen>> await_item(Core& core, const QueueOrder& order, Revision empty_at, std::size_t losses, Limit limit) {
   // After a long pause, a client confirms its ID before it writes. It therefore competes for two items in a row.
   const bool second_try = losses >= kRestraints.size() && losses % 2 == 0;
@@ -93,6 +93,8 @@ Task<Result<Seen>> await_item(Core& core, const QueueOrder& order, Revision empt
   const ScopedWatch watch(
       core, {.key = order.name + "/", .prefix = true, .from = Revision{number(empty_at) + 1}, .deletes = losses > 0});
   std::int64_t items = 0;
+  TimePoint since{};  // when the queue stopped being empty
+  std::chrono::nanoseconds head_start{};
   TimePoint due = kNever;
   while (BootClock::now() < due) {
     auto batch = co_await next_or_gap(*watch.get(), limit.until(due));
@@ -104,9 +106,11 @@ Task<Result<Seen>> await_item(Core& core, const QueueOrder& order, Revision empt
       co_return pushed;
     }
     for (const Event& event : batch->events) items += event.type == EventType::kDelete ? -1 : (event.created() ? 1 : 0);
-    const std::chrono::microseconds head_start(random_below(restraint.head_start_micros_max));
-    if (items == 0) due = kNever;
-    if (items != 0 && due == kNever) due = BootClock::now() + within_call(head_start, limit);
+    if (due == kNever) {
+      since = BootClock::now();
+      head_start = within_call(std::chrono::microseconds(random_below(restraint.head_start_micros_max)), limit);
+    }
+    due = items == 0 ? kNever : since + head_start / items;
   }
   co_return co_await read_first(core, order, limit);
 }

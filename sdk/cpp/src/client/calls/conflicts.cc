@@ -10,11 +10,18 @@
 namespace conclave::inline v1::internal {
 
 namespace {
-constexpr std::chrono::seconds kTurnStalledAfter{1};  // or half of the remaining time
+
+constexpr std::chrono::seconds kTurnStalledAfter{1};
+constexpr std::chrono::seconds kTimeWithoutTurns{1};  // before the deadline; at most a third of the timeout
+
+TimePoint end_of_turns(TimePoint deadline) {
+  return deadline - std::clamp<BootClock::duration>((deadline - BootClock::now()) / 3, {}, kTimeWithoutTurns);
 }
 
+}  // namespace
+
 Conflicts::Conflicts(Core& core, std::chrono::milliseconds pause_max, Limit limit)
-    : core_(core), limit_(std::move(limit)), backoff_(pause_max) {}
+    : core_(core), limit_(std::move(limit)), turns_until_(end_of_turns(limit_.deadline)), backoff_(pause_max) {}
 
 Result<bool> Conflicts::await_attempt(const std::string& key) {
   if (limit_.stopped()) return fail(stopped_error());
@@ -29,13 +36,13 @@ Result<bool> Conflicts::await_attempt(const std::string& key) {
 
 Status Conflicts::await_turn(const std::string& key) {
   Turn turn = core_.turns().enter("update " + key);
-  const auto interval = std::min<BootClock::duration>((limit_.deadline - BootClock::now()) / 2, kTurnStalledAfter);
   while (true) {
     const std::uint64_t ended = turn.notes->turns_ended;
-    Status waited = run_blocking(wait_for(core_, turn.reached, limit_.until(BootClock::now() + interval)));
+    const TimePoint until = std::min(BootClock::now() + kTurnStalledAfter, turns_until_);
+    Status waited = run_blocking(wait_for(core_, turn.reached, limit_.until(until)));
     if (waited) turn_ = turn;
     if (waited || waited.error().code != Code::kDeadlineExceeded) return waited;
-    if (limit_.expired() || turn.notes->turns_ended == ended) return waited;
+    if (until == turns_until_ || turn.notes->turns_ended == ended) return waited;
   }
 }
 

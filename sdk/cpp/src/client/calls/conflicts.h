@@ -14,7 +14,8 @@ namespace conclave::inline v1::internal {
 class Core;
 
 // The second attempt follows at once. For each later one, the client's callers for one key pause and then take turns.
-// Since a function may never return, a caller waits only as long as other turns end.
+// Since functions may be slow or never return, a caller waits only as long as other turns end, and keeps some time for
+// attempts without a turn.
 class Conflicts {
  public:
   Conflicts(Core& core, std::chrono::milliseconds pause_max, Limit limit);
@@ -29,6 +30,7 @@ class Conflicts {
 
   Core& core_;
   const Limit limit_;
+  const TimePoint turns_until_;
   Backoff backoff_;
   int count_ = 0;
   Turn turn_;
