@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "serve/descriptor.h"
+
 namespace probe {
 
 using Clock = std::chrono::steady_clock;
@@ -27,17 +29,10 @@ class EventLoop {
   void wake() const;
 
  private:
-  struct Descriptor {
-    explicit Descriptor(int opened);
-    Descriptor(const Descriptor&) = delete;
-    ~Descriptor();
-    const int number;
-  };
-
   static int on_socket(CURL*, curl_socket_t socket, int wanted, void* self, void*);
 
-  Descriptor epoll_;
-  Descriptor wakeup_;
+  const serve::Descriptor epoll_;
+  const serve::Descriptor wakeup_;
   std::unique_ptr<CURLM, decltype(&curl_multi_cleanup)> multi_{nullptr, curl_multi_cleanup};
 };
 

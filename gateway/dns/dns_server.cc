@@ -11,6 +11,7 @@
 
 #include "gateway/dns/handler.h"
 #include "gateway/dns/transport.h"
+#include "serve/descriptor.h"
 
 namespace gateway {
 
@@ -42,9 +43,9 @@ class DnsServer::Impl {
     constexpr int kMaxAttempts = 32;
     for (int attempt = 1;; ++attempt) {
       const serve::Listener tcp = serve::open_listener(address_, SOCK_STREAM);
-      tcp_ = dns::Descriptor(tcp.descriptor);
+      tcp_ = serve::Descriptor(tcp.descriptor);
       try {
-        udp_ = dns::Descriptor(serve::open_listener(tcp.address, SOCK_DGRAM).descriptor);
+        udp_ = serve::Descriptor(serve::open_listener(tcp.address, SOCK_DGRAM).descriptor);
         address_ = tcp.address;
         return;
       } catch (const std::system_error& error) {
@@ -78,9 +79,9 @@ class DnsServer::Impl {
   dns::HostCache hosts_;
   dns::Handler udp_handler_;
   dns::Handler tcp_handler_;
-  dns::Descriptor udp_;
-  dns::Descriptor tcp_;
-  dns::Descriptor stop_{::eventfd(0, EFD_CLOEXEC)};
+  serve::Descriptor udp_;
+  serve::Descriptor tcp_;
+  serve::Descriptor stop_{::eventfd(0, EFD_CLOEXEC)};
   std::jthread udp_thread_;
   std::jthread tcp_thread_;
   std::jthread check_thread_;

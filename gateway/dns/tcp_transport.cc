@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "gateway/dns/transport.h"
+#include "serve/descriptor.h"
 
 namespace gateway::dns {
 namespace {
@@ -70,7 +71,7 @@ class Connection {
     return true;
   }
 
-  Descriptor socket_;
+  serve::Descriptor socket_;
   Clock::time_point deadline_ = Clock::now() + kIdleTimeout;
   std::array<char, kLengthSize + kMaxQuerySize> input_{};
   std::size_t received_ = 0;

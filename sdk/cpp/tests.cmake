@@ -27,11 +27,11 @@ set_tests_properties(sdk_shutdown_fork_test PROPERTIES LABELS unit)  # TSan deli
 conclave_test(sdk_mock_server_tests PER_FILE sdk_ DEPS sdk_test_support
   SOURCES tests/faults/failover_test.cc tests/faults/proxy_reply_test.cc tests/faults/slow_call_test.cc)
 
-file(GLOB process CONFIGURE_DEPENDS src/*/*_process_test.cc)
+file(GLOB process CONFIGURE_DEPENDS src/*/*_process_test.cc src/client/*/*_process_test.cc)
 set(coordination ${process})
 list(FILTER coordination INCLUDE REGEX "/((session|lock|watch)/|config/adoption)[^/]+$")
 set(client ${process})
-list(FILTER client INCLUDE REGEX "/(client|admin)/[^/]+$")
+list(FILTER client INCLUDE REGEX "/src/(client(/[^/]+)?|admin)/[^/]+$")
 list(REMOVE_ITEM process ${coordination} ${client})
 list(FILTER process EXCLUDE REGEX "/http/[^/]+$")
 list(FILTER coordination EXCLUDE REGEX "/watch_duplex_[^/]+$")

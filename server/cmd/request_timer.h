@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "base/log_limit.h"
 #include "base/world.h"
 #include "http/router/handler.h"
 #include "member/runtime/activity.h"
-#include "metrics/log_limit.h"
 #include "metrics/registry.h"
 
 class RequestTimer final : public http::Interceptor {
@@ -34,6 +34,6 @@ class RequestTimer final : public http::Interceptor {
   const member::Activity& activity_;
   metrics::Registry& registry_;
   const Options options_;
-  metrics::LogLimit log_limit_;
+  LogLimit log_limit_{10, std::chrono::seconds(1)};
   std::vector<std::shared_ptr<const Method>> methods_;
 };

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/log_limit.h"
 #include "http/http1/http1_connection.h"
 #include "http/io/io_thread.h"
 #include "http/io/listener.h"
@@ -25,20 +26,6 @@ namespace asio = boost::asio;
 // How long a stop waits for TCP handshakes in flight. Meanwhile a former leader also rejects the last proposals that
 // were forwarded to it, so that their senders can repeat them.
 constexpr std::chrono::milliseconds kHandshakeGracePeriod{100};
-
-// One thread's. Clients that keep coming would fill the log with the same line.
-class LogLimit {
- public:
-  bool due() {
-    const auto now = std::chrono::steady_clock::now();
-    if (now < next_) return false;
-    next_ = now + kLogPeriod;
-    return true;
-  }
-
- private:
-  std::chrono::steady_clock::time_point next_{};
-};
 
 bool is_tcp(int socket) {
   int domain = AF_UNSPEC;
@@ -89,7 +76,7 @@ class Acceptor {
         take_(socket, bound_);
       } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
         const char* why = std::strerror(errno);
-        if (log_limit_.due()) {
+        if (log_limit_.due(std::chrono::steady_clock::now())) {
           log_warn("cannot accept a client connection; retrying", {{"url", bound_.url}, {"error", why}});
         }
         pause_.expires_after(kAcceptPause);
@@ -108,7 +95,7 @@ class Acceptor {
   asio::posix::stream_descriptor socket_;
   asio::steady_timer pause_;
   const Take take_;
-  LogLimit log_limit_;
+  LogLimit log_limit_{1, kLogPeriod};
 };
 
 }  // namespace
@@ -243,7 +230,7 @@ class Server::Impl {
     peer->meter = ledger_.connect(peer->address);
     if (peer->meter == nullptr) {
       ::close(socket);
-      if (refused_log_limit_.due()) {
+      if (refused_log_limit_.due(std::chrono::steady_clock::now())) {
         log_warn(
             "client connection rejected: connection limit reached; check `conclavectl clients` and the open file limit",
             {{"client", peer->address},
@@ -275,7 +262,7 @@ class Server::Impl {
   std::vector<std::unique_ptr<IoThread>> threads_;
   std::vector<std::unique_ptr<Acceptor>> acceptors_;
   size_t next_ = 0;
-  LogLimit refused_log_limit_;  // first io thread
+  LogLimit refused_log_limit_{1, kLogPeriod};
   std::atomic<bool> counting_{false};
   bool started_ = false;
   bool stopped_ = false;

@@ -45,14 +45,6 @@ uint16_t Roster::format_of(uint64_t id) const {
   return found == formats_.end() ? 0 : found->second;
 }
 
-bool LogLimit::due(const std::string& key, TimePoint now) {
-  const auto found = last_.find(key);
-  if (found != last_.end() && now - found->second < kLogPeriod) return false;
-  if (found == last_.end() && last_.size() >= kLogKeysMax) last_.clear();
-  last_[key] = now;
-  return true;
-}
-
 Timing::Timing(Milliseconds election_timeout) {
   const Milliseconds base = std::max(election_timeout, kElectionTimeoutMin);
   tick = std::clamp(base / 8, Milliseconds(5), Milliseconds(250));

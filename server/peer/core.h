@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 
+#include "base/log_limit.h"
 #include "base/thread.h"
 #include "peer/address_check.h"
 #include "peer/duplicate_detector.h"
@@ -44,15 +45,6 @@ class Roster {
   std::map<uint64_t, uint16_t> formats_ GUARDED_BY(mutex_);
 };
 
-// A message about the same thing is due once in kLogPeriod.
-class LogLimit {
- public:
-  bool due(const std::string& key, TimePoint now);
-
- private:
-  std::map<std::string, TimePoint> last_;
-};
-
 // All follow from the election timeout, which counts as kElectionTimeoutMin at least.
 struct Timing {
   explicit Timing(Milliseconds election_timeout);
@@ -79,7 +71,7 @@ struct Core {
   std::atomic<uint16_t> format_required{kFormatOldest};  // any thread
   Resolver resolver{io};
   AddressCheck address_check{io, resolver};
-  LogLimit log_limit;
+  LogLimit log_limit{1, kLogPeriod};
   DuplicateDetector duplicates;
   std::minstd_rand jitter;  // so that members do not dial in step; nothing else hangs on it
   Network::Receiver* receiver = nullptr;

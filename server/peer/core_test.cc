@@ -5,26 +5,6 @@
 namespace peer {
 namespace {
 
-TEST(LogLimit, LetsTheSameMessageThroughOnceInAPeriod) {
-  LogLimit limit;
-  const TimePoint begin = TimePoint() + std::chrono::hours(1);
-  EXPECT_TRUE(limit.due("a", begin));
-  EXPECT_FALSE(limit.due("a", begin));
-  EXPECT_TRUE(limit.due("b", begin));
-  EXPECT_FALSE(limit.due("a", begin + kLogPeriod - Milliseconds(1)));
-  EXPECT_TRUE(limit.due("a", begin + kLogPeriod));
-  EXPECT_FALSE(limit.due("a", begin + kLogPeriod + Milliseconds(1)));
-}
-
-TEST(LogLimit, RemembersABoundedNumber) {
-  LogLimit limit;
-  const TimePoint now = TimePoint() + std::chrono::hours(1);
-  for (size_t i = 0; i < kLogKeysMax; ++i) EXPECT_TRUE(limit.due(std::to_string(i), now));
-  EXPECT_FALSE(limit.due("0", now));
-  EXPECT_TRUE(limit.due("one more", now));
-  EXPECT_TRUE(limit.due("0", now)) << "forgotten with all others";
-}
-
 TEST(Roster, RemovedGoesBeforePeer) {
   Roster roster;
   EXPECT_EQ(roster.of(1, 0), Roster::Standing::kStranger);

@@ -161,7 +161,7 @@ void Inbound::judge() {
     return say(encode(answer), /*and_close=*/false);
   }
   if (answer.verdict != Verdict::kAccepted &&
-      core_.log_limit.due("refuse " + std::to_string(static_cast<int>(answer.verdict)), since_)) {
+      core_.log_limit.due(since_, "refuse " + std::to_string(static_cast<int>(answer.verdict)))) {
     log_warn("refused a connection to the peer port",
              {{"from", remote_}, {"sender", hex_text(hello_.sender)}, {"reason", answer.text}});
   }
@@ -209,7 +209,7 @@ void Inbound::check_for_duplicate() {
   const auto other = core_.duplicates.note(hello_, remote_, now);
   if (!other) return;
   meters_->duplicates.add();
-  if (!core_.log_limit.due("duplicate " + hex_text(peer()), now)) return;
+  if (!core_.log_limit.due(now, "duplicate " + hex_text(peer()))) return;
   log_error(
       "two processes are using one member ID, which can lose acknowledged writes; stop both, then replace the member",
       {{"peer", hex_text(peer())}, {"from", remote_}, {"other", *other}});
@@ -350,7 +350,7 @@ void Inbound::tick(TimePoint now) {
 
 void Inbound::drop(const std::string& why) {
   // The key leaves out quoted names, which the remote side chooses.
-  if (core_.log_limit.due("stranger " + why.substr(0, why.find('"')), SteadyClock::now())) {
+  if (core_.log_limit.due(SteadyClock::now(), "stranger " + why.substr(0, why.find('"')))) {
     log_warn("dropped a connection to the peer port", {{"from", remote_}, {"reason", why}});
   }
   close();

@@ -23,7 +23,6 @@ inline constexpr size_t kResolvesMax = 16;            // names being resolved at
 inline constexpr size_t kUrlsMax = 16;                // of one peer
 inline constexpr size_t kIntroducedMax = 16;          // members of the cluster that only they themselves have told of
 inline constexpr size_t kEndpointsMax = 8;            // addresses of one name that are tried
-inline constexpr size_t kLogKeysMax = 256;            // messages whose last time is remembered
 inline constexpr size_t kAddressMatchesMax = 256;     // cached results of matching a certificate against an address
 inline constexpr size_t kKnownNamesMax = 256;         // whose last addresses are remembered
 inline constexpr int kListenBacklog = 256;

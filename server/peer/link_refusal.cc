@@ -7,7 +7,7 @@ namespace peer {
 
 bool Link::log_due(const std::string& what) {
   // All lanes share one message.
-  return core_.log_limit.due(what + " " + hex_text(peer_), SteadyClock::now());
+  return core_.log_limit.due(SteadyClock::now(), what + " " + hex_text(peer_));
 }
 
 void Link::failed(const Error& error) {

@@ -1,5 +1,5 @@
 // Adapts OpenSSL's certificate verification to the rules of Go's crypto/x509, so that etcd's certificates work. The SDK
-// has the same rules in http/tls.cc; tests/cluster/certificate_rules_test.py compares both with etcd.
+// has the same rules in http/tls.cc; tests/cluster/encryption/certificate_rules_test.py compares both with etcd.
 #pragma once
 
 #include <openssl/types.h>

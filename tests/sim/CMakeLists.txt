@@ -4,19 +4,16 @@ conclave_library(sim SOURCES machine.cc simulation.cc workload.cc DEPS sim_netwo
 target_include_directories(conclave_sim PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 conclave_library(sim_cluster
   SOURCES cluster.cc cluster_clients.cc cluster_faults.cc cluster_invariants.cc cluster_locks.cc
-          cluster_membership.cc cluster_run.cc cluster_sessions.cc records.cc requests.cc once/clients.cc once/ledger.cc
-          liveness/liveness.cc liveness/probe.cc
+          cluster_membership.cc cluster_run.cc cluster_sessions.cc records.cc requests/requests.cc once/clients.cc
+          once/ledger.cc liveness/liveness.cc liveness/probe.cc
   DEPS sim history)
 conclave_test(sim_cluster_test SOURCES cluster_test.cc DEPS sim_cluster LABELS sim slow)
 conclave_test(sim_member_tests PER_FILE sim_ DEPS sim rpc LABELS sim
   SOURCES damage_test.cc network_test.cc power_test.cc serving_test.cc service.cc)
-file(GLOB etcd_record CONFIGURE_DEPENDS etcd_record/*_test.cc)
+file(GLOB scenarios CONFIGURE_DEPENDS availability/*_test.cc etcd_record/*_test.cc liveness/*_test.cc once/*_test.cc
+  requests/*_test.cc unattended/*_test.cc)
 conclave_test(sim_scenario_tests PER_FILE sim_ DEPS sim_cluster LABELS sim
-  SOURCES cut_points.cc scenario.cc watch_client.cc ${etcd_record}
-          unattended/backup_test.cc unattended/divergence_test.cc unattended/export_test.cc unattended/space_alarm_test.cc
-          auth_test.cc cut_points_test.cc failover_test.cc parked_test.cc quorum_test.cc slow_link_test.cc snapshot_switch_test.cc stranger_test.cc
-          unattended/costly_writes_test.cc extremes_test.cc unattended/slow_compaction_test.cc unattended/quota_compaction_test.cc
-          once/exactly_once_test.cc liveness/stall_test.cc)
+  SOURCES cut_points.cc scenario.cc watch_client.cc cut_points_test.cc parked_test.cc stranger_test.cc ${scenarios})
 if(CONCLAVE_TESTS)
   set_tests_properties(sim_cluster_test sim_damage_test PROPERTIES COST 900 LABELS "sim;slow")
   # The two largest cases are tests of their own. All take every seed, because they assert what their seeds cover.

@@ -13,7 +13,7 @@
 #include "sim/cluster.h"
 #include "sim/cluster_invariants.h"
 #include "sim/records.h"
-#include "sim/requests.h"
+#include "sim/requests/requests.h"
 
 namespace sim {
 

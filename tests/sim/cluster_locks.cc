@@ -4,7 +4,7 @@
 
 #include "sim/cluster_clients.h"
 #include "sim/cluster_sessions.h"
-#include "sim/commands.h"
+#include "sim/requests/commands.h"
 
 namespace sim {
 namespace {

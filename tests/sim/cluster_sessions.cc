@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "sim/cluster_clients.h"
-#include "sim/commands.h"
+#include "sim/requests/commands.h"
 
 namespace sim {
 

@@ -13,7 +13,7 @@
 
 #include "sim/cluster.h"
 #include "sim/cluster_invariants.h"
-#include "sim/commands.h"
+#include "sim/requests/commands.h"
 #include "sim/watch_client.h"
 
 namespace sim {

@@ -4,7 +4,7 @@
 
 #include "mvcc/mvcc.h"
 #include "mvcc/row_hashes.h"
-#include "sim/commands.h"
+#include "sim/requests/commands.h"
 
 namespace sim {
 namespace {

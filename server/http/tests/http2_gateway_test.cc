@@ -1,4 +1,4 @@
-// JSON over HTTP/2. tests/cluster/http_versions_test.py compares whole responses with those of HTTP/1.1.
+// JSON over HTTP/2. tests/cluster/protocols/http_versions_test.py compares whole responses with those of HTTP/1.1.
 #include <gmock/gmock.h>
 
 #include "http/tests/test_grpc_client.h"

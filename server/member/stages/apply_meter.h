@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "apply/applier.h"
+#include "base/log_limit.h"
 #include "base/world.h"
 #include "member/runtime/activity.h"
 #include "member/runtime/stage.h"
-#include "metrics/log_limit.h"
 #include "metrics/registry.h"
 
 namespace member {
@@ -43,7 +43,7 @@ class ApplyMeter {
   metrics::Histogram& compaction_total_millis_;
   metrics::Gauge& last_compaction_;
   std::map<std::pair<const char*, bool>, metrics::Histogram*> durations_;
-  metrics::LogLimit log_limit_;
+  LogLimit log_limit_{10, std::chrono::seconds(1)};
   Time began_{};
   Time executed_until_{};
   Time slowest_entry_{};

@@ -9,8 +9,8 @@ from pathlib import Path
 
 from accounts import call
 from cluster import Cluster, eventually
+from encryption.peer_tls_test import metrics
 from file_state import file_state
-from peer_tls_test import metrics
 from ports import reserve_port
 
 WAIT = 20

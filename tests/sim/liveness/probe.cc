@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/commands.h"
+#include "sim/requests/commands.h"
 
 namespace sim {
 

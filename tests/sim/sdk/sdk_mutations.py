@@ -89,7 +89,7 @@ TABLE = [
          'change.when.push_back(compare::create_revision(newest.version != 0 ? key : lane + "/").all_with_prefix() == 0);', ""),
     ]),
     Mutation("wait_never_rereads", "a wait hangs if a restore hides the release from its watch", SCENARIOS, [
-        (SRC + "once/changes.cc", "kRereadInterval{1}", "kRereadInterval{60}"),
+        (SRC + "watch/changes.cc", "kRereadInterval{1}", "kRereadInterval{60}"),
     ]),
     Mutation("hold_hides_uncertainty", "Barrier::hold reports that nothing happened although it held the barrier", FALLBACK, [
         (SRC + "fallback/fallback_protocol.cc", "done->uncertain ? Outcome::kMayHaveHappened : Outcome::kNothingHappened",

@@ -4,7 +4,7 @@
 
 #include "admin/headerless_call.h"
 #include "client/core.h"
-#include "client/proxy_reply.h"
+#include "client/calls/proxy_reply.h"
 #include "codec/codec.h"
 
 namespace conclave {

@@ -6,7 +6,7 @@
 #include "admin/download.h"
 #include "admin/headerless_call.h"
 #include "client/core.h"
-#include "client/proxy_reply.h"
+#include "client/calls/proxy_reply.h"
 #include "codec/codec.h"
 
 namespace conclave {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "admin/download.h"
-#include "client/proxy_reply.h"
+#include "client/calls/proxy_reply.h"
 #include "codec/codec.h"
 #include "conclave/maintenance.h"
 

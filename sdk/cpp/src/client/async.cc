@@ -7,7 +7,7 @@
 #include "client/calls/drivers.h"
 #include "client/calls/legacy_results.h"
 #include "client/core.h"
-#include "client/prepared_txn.h"
+#include "client/calls/prepared_txn.h"
 #include "codec/codec.h"
 #include "conclave/nonblocking.h"
 

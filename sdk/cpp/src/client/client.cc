@@ -5,8 +5,8 @@
 
 #include "client/calls/conflicts.h"
 #include "client/core.h"
-#include "client/endpoint_urls.h"
-#include "client/prepared_txn.h"
+#include "client/members/endpoint_urls.h"
+#include "client/calls/prepared_txn.h"
 #include "client/secrets.h"
 #include "codec/codec.h"
 #include "http/transport.h"

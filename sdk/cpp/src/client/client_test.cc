@@ -13,9 +13,9 @@
 #include <string>
 #include <thread>
 
-#include "client/attempt_failure.h"
+#include "client/calls/attempt_failure.h"
 #include "client/core.h"
-#include "client/endpoints.h"
+#include "client/members/endpoints.h"
 #include "conclave/shutdown.h"
 #include "support/test_log.h"
 #include "support/test_server.h"

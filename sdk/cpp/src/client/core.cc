@@ -11,7 +11,7 @@
 #include "client/identity/once_call.h"
 #include "client/identity/settle.h"
 #include "client/login.h"
-#include "client/member_follower.h"
+#include "client/members/member_follower.h"
 #include "client/probes.h"
 #include "client/secrets.h"
 #include "client/stderr_log.h"

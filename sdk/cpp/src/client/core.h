@@ -14,16 +14,16 @@
 #include <string>
 #include <utility>
 
-#include "client/batching.h"
+#include "client/batch/batching.h"
 #include "client/calls/call_limiter.h"
 #include "client/calls/pending_call.h"
 #include "client/calls/request.h"
 #include "client/connection.h"
 #include "client/denials.h"
-#include "client/endpoints.h"
+#include "client/members/endpoints.h"
 #include "client/history.h"
 #include "client/identity/identity.h"
-#include "client/leader_search.h"
+#include "client/members/leader_search.h"
 #include "client/metrics.h"
 #include "client/pending_releases.h"
 #include "client/throttle.h"

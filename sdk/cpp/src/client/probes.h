@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/endpoints.h"
+#include "client/members/endpoints.h"
 #include "runtime/loop.h"
 
 namespace conclave::inline v1::internal {

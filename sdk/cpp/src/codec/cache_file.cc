@@ -9,6 +9,7 @@
 #include <cstdio>
 
 #include "runtime/classic_locale.h"
+#include "runtime/descriptor.h"
 #include "runtime/random.h"
 
 namespace conclave::inline v1::internal {
@@ -21,19 +22,7 @@ tl::unexpected<Error> system_error(const std::string& path, int error) {
   return fail(error == ENOENT ? Code::kNotFound : Code::kUnavailable, path + ": " + errno_text(error));
 }
 
-class Descriptor {
- public:
-  Descriptor(const std::string& path, int flags) : fd_(::open(path.c_str(), flags | O_CLOEXEC, 0600)) {}
-  ~Descriptor() {
-    if (fd_ >= 0) ::close(fd_);
-  }
-  Descriptor(const Descriptor&) = delete;
-  Descriptor& operator=(const Descriptor&) = delete;
-  int get() const { return fd_; }
-
- private:
-  const int fd_;
-};
+Descriptor open_file(const std::string& path, int flags) { return Descriptor(::open(path.c_str(), flags | O_CLOEXEC, 0600)); }
 
 bool write_all(int fd, std::string_view text) {
   while (!text.empty()) {
@@ -49,7 +38,7 @@ bool write_all(int fd, std::string_view text) {
 Status replace(const std::string& path, std::string_view text) {
   const std::string fresh = path + "." + random_hex(8) + ".tmp";
   {
-    const Descriptor file(fresh, O_WRONLY | O_CREAT | O_EXCL);
+    const Descriptor file = open_file(fresh, O_WRONLY | O_CREAT | O_EXCL);
     if (file.get() < 0) return system_error(fresh, errno);
     if (!write_all(file.get(), text) || ::fsync(file.get()) != 0) {
       const int error = errno;
@@ -66,7 +55,7 @@ Status replace(const std::string& path, std::string_view text) {
 // A wrong path must not destroy another file. A cache file that a crash has truncated or zeroed is replaced.
 Status check_replaceable(const std::string& path) {
   constexpr std::string_view kStart = R"({"v":1,"kind":")";
-  const Descriptor file(path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
+  const Descriptor file = open_file(path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
   if (file.get() < 0 && errno == ENOENT) return {};
   struct stat info {};
   if (file.get() < 0 || ::fstat(file.get(), &info) != 0) return system_error(path, errno);
@@ -81,7 +70,7 @@ Status check_replaceable(const std::string& path) {
 }
 
 Result<std::string> read_whole(const std::string& path) {
-  const Descriptor file(path, O_RDONLY | O_NONBLOCK);  // a pipe by that name must not hold up the start
+  const Descriptor file = open_file(path, O_RDONLY | O_NONBLOCK);  // a pipe by that name must not hold up the start
   if (file.get() < 0) return system_error(path, errno);
   struct stat info {};
   if (::fstat(file.get(), &info) != 0) return system_error(path, errno);

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "client/address.h"
-#include "client/proxy_reply.h"
+#include "client/calls/proxy_reply.h"
 #include "discovery/record.h"
 
 namespace conclave::inline v1::internal {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/proxy_reply.h"
+#include "client/calls/proxy_reply.h"
 
 namespace conclave::inline v1::internal {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "client/address.h"
-#include "client/proxy_reply.h"
+#include "client/calls/proxy_reply.h"
 #include "codec/json.h"
 #include "conclave/range_pager.h"
 #include "discovery/record.h"

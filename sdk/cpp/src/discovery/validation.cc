@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/address.h"
-#include "client/proxy_reply.h"
+#include "client/calls/proxy_reply.h"
 #include "conclave/text.h"
 #include "discovery/record.h"
 

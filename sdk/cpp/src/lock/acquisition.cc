@@ -6,7 +6,7 @@
 #include "client/calls/waits.h"
 #include "lock/holder_lookup.h"
 #include "lock/waiter.h"
-#include "once/changes.h"
+#include "watch/changes.h"
 #include "watch/scoped_watch.h"
 
 namespace conclave::inline v1::internal {

@@ -6,7 +6,7 @@
 #include "client/calls/kv_tasks.h"
 #include "conclave/nonblocking.h"
 #include "lock/write_protocol.h"
-#include "once/changes.h"
+#include "watch/changes.h"
 
 namespace conclave {
 inline namespace v1 {

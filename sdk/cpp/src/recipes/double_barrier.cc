@@ -8,7 +8,7 @@
 #include "lock/acquisition.h"
 #include "lock/claim.h"
 #include "lock/ownership.h"
-#include "once/changes.h"
+#include "watch/changes.h"
 #include "recipes/barrier_entry.h"
 
 namespace conclave {

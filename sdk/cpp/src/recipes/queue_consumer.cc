@@ -9,8 +9,8 @@
 #include "client/calls/turns.h"
 #include "client/calls/waits.h"
 #include "lock/write_protocol.h"
-#include "once/changes.h"
-#include "once/grace.h"
+#include "watch/changes.h"
+#include "recipes/grace.h"
 #include "runtime/random.h"
 #include "watch/scoped_watch.h"
 

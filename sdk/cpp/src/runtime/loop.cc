@@ -14,6 +14,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "runtime/descriptor.h"
 #include "runtime/thread.h"
 
 namespace conclave::inline v1::internal {
@@ -21,20 +22,10 @@ namespace conclave::inline v1::internal {
 namespace {
 
 // Owns the result of a call that creates a descriptor. Throws if that call failed.
-class TimerDescriptor {
- public:
-  explicit TimerDescriptor(int fd) : fd_(fd) {
-    if (const int error = errno; fd < 0)
-      throw std::system_error(error, std::generic_category(), "cannot create a timer");
-  }
-  ~TimerDescriptor() { ::close(fd_); }
-  TimerDescriptor(const TimerDescriptor&) = delete;
-  TimerDescriptor& operator=(const TimerDescriptor&) = delete;
-  int get() const { return fd_; }
-
- private:
-  const int fd_;
-};
+Descriptor timer_descriptor(int fd) {
+  if (const int error = errno; fd < 0) throw std::system_error(error, std::generic_category(), "cannot create a timer");
+  return Descriptor(fd);
+}
 
 void drain(int fd) {
   std::uint64_t count = 0;
@@ -54,8 +45,8 @@ struct ThreadLoop::State {
   bool stopped = false;
   TimePoint looks_at = TimePoint::min();  // when the thread takes the next look by itself; min: it is awake
   std::atomic<std::thread::id> thread{};
-  const TimerDescriptor timer_fd{::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK)};
-  const TimerDescriptor wake_fd{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  const Descriptor timer_fd = timer_descriptor(::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK));
+  const Descriptor wake_fd = timer_descriptor(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   const OnClockMoved moved{[this] { wake(); }};
 
   void wake() {

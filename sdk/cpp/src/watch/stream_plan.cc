@@ -4,7 +4,7 @@
 #include <bit>
 #include <utility>
 
-#include "client/attempt_failure.h"
+#include "client/calls/attempt_failure.h"
 #include "client/login.h"
 #include "watch/lag_check.h"
 #include "watch/watch_core.h"

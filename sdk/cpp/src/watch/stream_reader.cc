@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "client/login.h"
-#include "client/proxy_reply.h"
+#include "client/calls/proxy_reply.h"
 #include "codec/codec.h"
 #include "watch/watch_core.h"
 

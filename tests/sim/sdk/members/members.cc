@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "sim/cluster.h"
-#include "sim/commands.h"
+#include "sim/requests/commands.h"
 #include "sim/sdk/members/client_port.h"
 
 namespace sim::sdk {

@@ -1,6 +1,6 @@
 #include "client/batch/messages.h"
 
-#include "client/proxy_reply.h"
+#include "client/calls/proxy_reply.h"
 #include "codec/codec.h"
 
 namespace conclave::inline v1::internal {

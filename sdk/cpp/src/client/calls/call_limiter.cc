@@ -3,7 +3,7 @@
 #include <optional>
 #include <utility>
 
-#include "client/attempt_failure.h"
+#include "client/calls/attempt_failure.h"
 #include "client/core.h"
 #include "runtime/weak_call.h"
 

@@ -11,9 +11,9 @@
 #include <optional>
 #include <vector>
 
-#include "client/attempt_failure.h"
+#include "client/calls/attempt_failure.h"
 #include "client/calls/retry_policy.h"
-#include "client/endpoints.h"
+#include "client/members/endpoints.h"
 #include "client/probes.h"
 #include "runtime/retry.h"
 

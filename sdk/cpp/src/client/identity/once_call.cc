@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "client/attempt_failure.h"
+#include "client/calls/attempt_failure.h"
 #include "client/calls/waits.h"
 #include "client/core.h"
 #include "client/identity/rebuild.h"

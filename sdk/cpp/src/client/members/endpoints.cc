@@ -1,10 +1,10 @@
-#include "client/endpoints.h"
+#include "client/members/endpoints.h"
 
 #include <algorithm>
 #include <tuple>
 #include <utility>
 
-#include "client/proxy_reply.h"
+#include "client/calls/proxy_reply.h"
 #include "runtime/random.h"
 
 namespace conclave::inline v1::internal {

@@ -1,4 +1,4 @@
-#include "client/prepared_txn.h"
+#include "client/calls/prepared_txn.h"
 
 #include "codec/codec.h"
 

@@ -1,9 +1,9 @@
-#include "client/latency_ranking.h"
+#include "client/members/latency_ranking.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "client/endpoints.h"
+#include "client/members/endpoints.h"
 
 namespace conclave::inline v1::internal {
 

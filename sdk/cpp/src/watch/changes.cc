@@ -1,4 +1,4 @@
-#include "once/changes.h"
+#include "watch/changes.h"
 
 #include <chrono>
 #include <utility>

@@ -15,7 +15,7 @@ from cluster import Cluster, eventually
 from ports import reserve_port
 
 PROGRAM = sys.argv[1]
-STACK = Path(__file__).resolve().parents[2] / "docker" / "monitoring"
+STACK = Path(__file__).resolve().parents[3] / "docker" / "monitoring"
 ALERTS = re.findall(r"- alert: (\w+)", (STACK / "alerts.yml").read_text())
 
 

@@ -1,11 +1,11 @@
-#include "client/endpoint_urls.h"
+#include "client/members/endpoint_urls.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "client/address.h"
-#include "client/endpoints.h"
-#include "client/proxy_reply.h"
+#include "client/members/endpoints.h"
+#include "client/calls/proxy_reply.h"
 #include "http/transport.h"
 
 namespace conclave::inline v1::internal {

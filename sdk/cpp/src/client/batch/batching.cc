@@ -1,4 +1,4 @@
-#include "client/batching.h"
+#include "client/batch/batching.h"
 
 #include <algorithm>
 #include <atomic>

@@ -14,8 +14,8 @@
 #include <string_view>
 #include <vector>
 
-#include "client/latency_ranking.h"
-#include "client/outage_log.h"
+#include "client/members/latency_ranking.h"
+#include "client/members/outage_log.h"
 #include "conclave/client.h"
 #include "http/transport.h"
 #include "runtime/clock.h"

@@ -1,11 +1,11 @@
-#include "client/member_follower.h"
+#include "client/members/member_follower.h"
 
 #include <utility>
 
 #include "client/core.h"
-#include "client/endpoint_urls.h"
+#include "client/members/endpoint_urls.h"
 #include "client/probes.h"
-#include "client/proxy_reply.h"
+#include "client/calls/proxy_reply.h"
 #include "codec/codec.h"
 
 namespace conclave::inline v1::internal {

@@ -8,7 +8,7 @@
 #include <cstddef>
 #include <memory>
 
-#include "client/endpoints.h"
+#include "client/members/endpoints.h"
 #include "http/transport.h"
 #include "runtime/guarded.h"
 

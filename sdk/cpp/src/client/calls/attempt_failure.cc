@@ -1,10 +1,10 @@
-#include "client/attempt_failure.h"
+#include "client/calls/attempt_failure.h"
 
 #include <utility>
 
 #include "client/core.h"
 #include "client/login.h"
-#include "client/proxy_reply.h"
+#include "client/calls/proxy_reply.h"
 #include "codec/codec.h"
 
 namespace conclave::inline v1::internal {

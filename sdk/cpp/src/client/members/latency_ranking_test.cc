@@ -1,4 +1,4 @@
-#include "client/latency_ranking.h"
+#include "client/members/latency_ranking.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "client/endpoint_urls.h"
+#include "client/members/endpoint_urls.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "client/leader_search.h"
+#include "client/members/leader_search.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "client/proxy_reply.h"
+#include "client/calls/proxy_reply.h"
 
 namespace conclave::inline v1::internal {
 

@@ -117,7 +117,7 @@ class GoldenRecord(unittest.TestCase):
     def test_its_history_is_continued(self):
         server = Server(PROGRAM)
         self.addCleanup(server.__exit__)
-        archive = Path(__file__).parent.parent / "golden/backups-1/member.tar.xz"
+        archive = Path(__file__).parents[2] / "golden/backups-1/member.tar.xz"
         subprocess.run(["tar", "-xf", archive, "-C", server.folder], check=True)
         (backup,) = Path(server.folder, "backups").iterdir()
         server.flags = [f"--backup-dir={backup.parent}", "--backup-interval=1s", "--backup-keep=1"]

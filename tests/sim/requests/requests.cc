@@ -1,4 +1,4 @@
-#include "sim/requests.h"
+#include "sim/requests/requests.h"
 
 #include <algorithm>
 
