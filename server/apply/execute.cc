@@ -270,7 +270,7 @@ Result<Executed> execute(Batch& batch, const LogEntry& log, const Responses& res
   if (log.type == EntryType::kMembership) return execute_membership(batch, log);
   alignas(std::max_align_t) std::array<char, 4096> block;  // enough for the messages of a usual transaction
   google::protobuf::Arena arena(block.data(), block.size());
-  Entry& entry = *google::protobuf::Arena::CreateMessage<Entry>(&arena);
+  Entry& entry = *Entry::default_instance().New(&arena);
   if (!parse_nested(*log.data, &entry)) return ::fail(cannot_read(log));
   if (entry.version() > kEntryVersion) {
     return ::fail(Code::kFailedPrecondition, "entry " + std::to_string(log.index) + " of the log has version " +

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/check.h"
 #include "mvcc/content_hash.h"
 
 namespace once {
@@ -111,7 +112,7 @@ uint64_t Table::hash() {
   for (auto& [id, unsaved] : unsaved_) {
     if (std::exchange(unsaved.encoded, true)) continue;
     Row& row = rows_.at(id);
-    row.client.stored().SerializeToString(&unsaved.state);
+    CHECK(row.client.stored().SerializeToString(&unsaved.state), "a client's row is too large to encode", id);
     hash_ -= std::exchange(row.counted_hash, mvcc::client_hash_of(id, unsaved.state));
     hash_ += row.counted_hash;
   }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/check.h"
 #include "http/wire/grpc_wire.h"
 
 namespace http {
@@ -12,7 +13,7 @@ Encoded MessagePieces::encode(const Message& piece, bool last) {
   std::string& bytes = encoded.bytes;
   if (codec_ == Codec::kGrpc) {
     if (first) bytes.resize(grpc::kPrefixBytes);
-    piece.AppendToString(&bytes);
+    CHECK(piece.AppendToString(&bytes), "a piece is too large to encode");
     return encoded;
   }
   if (first) bytes = json::kResultPrefix;
