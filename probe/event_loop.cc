@@ -19,7 +19,9 @@ serve::Descriptor opened_or_throw(int number) {
 
 }  // namespace
 
-EventLoop::EventLoop() : epoll_(opened_or_throw(::epoll_create1(EPOLL_CLOEXEC))), wakeup_(opened_or_throw(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK))) {
+EventLoop::EventLoop()
+    : epoll_(opened_or_throw(::epoll_create1(EPOLL_CLOEXEC))),
+      wakeup_(opened_or_throw(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK))) {
   if (curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK) multi_.reset(curl_multi_init());
   if (!multi_) throw std::system_error(ENOMEM, std::generic_category(), "cannot initialize libcurl");
   curl_multi_setopt(multi_.get(), CURLMOPT_PIPELINING, CURLPIPE_NOTHING);

@@ -17,6 +17,7 @@
 #include "probe/event_loop.h"
 #include "probe/exchange.h"
 #include "probe/system_authorities.h"
+#include "serve/mutex_lock.h"
 
 namespace probe {
 namespace {
@@ -64,7 +65,7 @@ class Runner::Impl {
   }
 
   void post(std::function<void()> task) {
-    const absl::MutexLock lock(&mutex_);
+    const serve::MutexLock lock(mutex_);
     if (tasks_.empty()) loop_.wake();
     tasks_.push_back(std::move(task));
   }
@@ -121,7 +122,7 @@ class Runner::Impl {
   }
 
   std::vector<std::function<void()>> take_tasks() {
-    const absl::MutexLock lock(&mutex_);
+    const serve::MutexLock lock(mutex_);
     return std::exchange(tasks_, {});
   }
 

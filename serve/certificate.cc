@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "serve/mutex_lock.h"
+
 namespace serve {
 namespace {
 
@@ -63,7 +65,7 @@ Certificate::Certificate(TlsOptions options) : options_(std::move(options)), cur
 }
 
 Certificate::Credentials Certificate::current() const {
-  const absl::MutexLock lock(&mutex_);
+  const MutexLock lock(mutex_);
   return current_;
 }
 
@@ -92,7 +94,7 @@ void Certificate::follow_files() {
 void Certificate::renew(const KeyPair& pair) {
   Credentials credentials = parse_key_pair(pair);
   require_valid_now(credentials);
-  const absl::MutexLock lock(&mutex_);
+  const MutexLock lock(mutex_);
   current_ = std::move(credentials);
 }
 

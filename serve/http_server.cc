@@ -16,6 +16,7 @@
 #include <string_view>
 
 #include "serve/certificate.h"
+#include "serve/mutex_lock.h"
 
 namespace serve {
 
@@ -27,14 +28,14 @@ class Exchange::State {
         connection_(connection) {}
 
   void respond(HttpResponse response) {
-    const absl::MutexLock lock(&mutex_);
+    const MutexLock lock(mutex_);
     if (response_) return;
     response_ = std::move(response);
     if (suspended_) MHD_resume_connection(connection_);
   }
 
   MHD_Result send_or_suspend() {
-    const absl::MutexLock lock(&mutex_);
+    const MutexLock lock(mutex_);
     if (!response_) {
       suspended_ = true;
       MHD_suspend_connection(connection_);

@@ -11,6 +11,8 @@
 #include <thread>
 #include <utility>
 
+#include "serve/mutex_lock.h"
+
 namespace serve {
 namespace {
 
@@ -42,27 +44,27 @@ struct Resolver::State {
   bool no_callback_runs() const ABSL_SHARED_LOCKS_REQUIRED(mutex) { return threads_in_callbacks == 0; }
 
   void run() {
-    mutex.Lock();
+    lock(mutex);
     while (mutex.AwaitWithTimeout(absl::Condition(this, &State::has_work), absl::Seconds(30)) && !stopped) {
       const std::string host = std::move(queue.front());
       queue.pop_front();
-      mutex.Unlock();
+      unlock(mutex);
       const Result result = lookup(host);
-      mutex.Lock();
+      lock(mutex);
       if (!stopped) deliver(host, result);
     }
     --threads;
-    mutex.Unlock();
+    unlock(mutex);
   }
 
   void deliver(const std::string& host, const Result& result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     std::vector<Callback> ready = std::move(callbacks.extract(host).mapped());
     pending -= ready.size();
     ++threads_in_callbacks;
-    mutex.Unlock();
+    unlock(mutex);
     for (const Callback& done : ready) done(result);
     ready.clear();
-    mutex.Lock();
+    lock(mutex);
     --threads_in_callbacks;
   }
 
@@ -82,7 +84,7 @@ Resolver::Resolver(int threads_max, Lookup lookup) : state_(std::make_shared<Sta
 Resolver::~Resolver() {
   std::map<std::string, std::vector<Callback>> dropped;  // destroyed without the lock
   State& state = *state_;
-  const absl::MutexLock lock(&state.mutex);
+  const MutexLock lock(state.mutex);
   state.stopped = true;
   dropped.swap(state.callbacks);
   state.mutex.Await(absl::Condition(&state, &State::no_callback_runs));
@@ -90,7 +92,7 @@ Resolver::~Resolver() {
 
 bool Resolver::resolve(std::string host, Callback done) {
   State& state = *state_;
-  const absl::MutexLock lock(&state.mutex);
+  const MutexLock lock(state.mutex);
   if (state.stopped || state.pending >= kMaxPending) return false;
   if (!state.callbacks.contains(host)) {
     if (state.threads <= state.callbacks.size() && state.threads < state.threads_max) {

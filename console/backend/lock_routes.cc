@@ -8,6 +8,7 @@
 #include "conclave/lock_list.h"
 #include "console/backend/api.h"
 #include "console/backend/key_listing.h"
+#include "serve/mutex_lock.h"
 
 namespace console {
 namespace {
@@ -22,7 +23,7 @@ constexpr std::size_t kRememberedHoldersMax = 10000;
 class HolderTimes {
  public:
   std::int64_t first_seen(const conclave::Contender& holder) {
-    const absl::MutexLock lock(&mutex_);
+    const serve::MutexLock lock(mutex_);
     const Holder id{holder.token, holder.lease};
     if (const auto known = recent_.find(id); known != recent_.end()) return known->second;
     const auto older = older_.find(id);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "conclave/auth.h"
+#include "serve/mutex_lock.h"
 
 namespace console {
 namespace {
@@ -71,7 +72,7 @@ std::string Sessions::log_in(const std::string& user, const std::string& passwor
 std::string Sessions::add(std::shared_ptr<const UserSession> session) {
   find("");
   std::shared_ptr<const UserSession> replaced;  // closing a client takes time, so it happens after the unlock
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   std::map<Clock::time_point, std::string> own;
   for (const auto& [id, entry] : entries_) {
     if (entry.session->user == session->user) own.emplace(entry.used, id);
@@ -86,13 +87,13 @@ std::string Sessions::add(std::shared_ptr<const UserSession> session) {
 
 void Sessions::log_out(const std::string& id) {
   const auto closed_after_unlock = find(id);
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   entries_.erase(id);
 }
 
 std::shared_ptr<const UserSession> Sessions::find(const std::string& id) {
   std::vector<std::shared_ptr<const UserSession>> closed_after_unlock;
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   const Clock::time_point now = Clock::now();
   std::erase_if(entries_, [&](const auto& item) {
     const bool expired = now - item.second.used > kSessionIdleMax || now - item.second.created > kSessionAgeMax;

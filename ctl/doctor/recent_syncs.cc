@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "serve/mutex_lock.h"
+
 namespace ctl {
 
 std::optional<Buckets> RecentSyncs::read(const std::string& endpoint, const MetricsPage& page) {
@@ -12,7 +14,7 @@ std::optional<Buckets> RecentSyncs::read(const std::string& endpoint, const Metr
   if (syncs.empty()) return syncs;
   const auto process_start = page.value("process_start_time_seconds");
 
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   const auto now = std::chrono::steady_clock::now();
   readings_.push_back({endpoint, process_start, now, syncs});
   while (readings_.size() > kReadingsMax || readings_.front().time < now - kWindow) readings_.pop_front();

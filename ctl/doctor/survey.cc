@@ -7,6 +7,7 @@
 #include "conclave/auth.h"
 #include "ctl/output/json.h"
 #include "ctl/output/text.h"
+#include "serve/mutex_lock.h"
 
 namespace ctl {
 namespace {
@@ -212,7 +213,7 @@ std::string MemberSurvey::name() const { return member.name.empty() ? hex_id(mem
 
 conclave::Result<conclave::Maintenance> MemberConnections::connect(const std::string& endpoint) {
   constexpr std::size_t kConnectionsKept = 32;
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   if (const auto known = connections_.find(endpoint); known != connections_.end()) return known->second;
   if (connections_.size() == kConnectionsKept) connections_.clear();  // forgets removed members
   auto opened = conclave::Maintenance::open(options_, endpoint);

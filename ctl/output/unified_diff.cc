@@ -1,8 +1,14 @@
 #include "ctl/output/unified_diff.h"
 
 #include <algorithm>
-#include <dtl/dtl.hpp>
 #include <vector>
+
+#pragma GCC diagnostic push
+#if __GNUC__ >= 15
+#pragma GCC diagnostic ignored "-Wtemplate-body"  // dtl 1.20 has an ill-formed member function, which is not used here
+#endif
+#include <dtl/dtl.hpp>
+#pragma GCC diagnostic pop
 
 namespace ctl {
 namespace {

@@ -6,6 +6,7 @@
 #include "ctl/doctor/checks.h"
 #include "ctl/doctor/clients.h"
 #include "ctl/output/text.h"
+#include "serve/mutex_lock.h"
 
 namespace ctl {
 namespace {
@@ -89,7 +90,7 @@ Json Overview::read() {
   std::shared_future<Survey> newest;
   std::shared_future<Survey> fallback;
   {
-    const absl::MutexLock lock(&mutex_);
+    const serve::MutexLock lock(mutex_);
     if (!running_.valid() || running_.wait_for(std::chrono::seconds(0)) == std::future_status::ready) {
       finished_ = std::exchange(running_, std::async(std::launch::async, survey_cluster, std::ref(connections_)));
       finished_since_ = std::exchange(running_since_, absl::Now());

@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "serve/mutex_lock.h"
+
 namespace ctl {
 
 Roster::Roster(const std::vector<std::string>& endpoints) {
@@ -11,7 +13,7 @@ Roster::Roster(const std::vector<std::string>& endpoints) {
 }
 
 void Roster::set_members(const Survey& survey) {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   auto before = std::exchange(members_, {});
   for (const MemberSurvey& found : survey.members) {
     if (found.endpoint.empty()) continue;
@@ -21,7 +23,7 @@ void Roster::set_members(const Survey& survey) {
 }
 
 std::vector<std::string> Roster::endpoints() const {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   std::vector<std::string> endpoints;
   endpoints.reserve(members_.size());
   for (const auto& [endpoint, member] : members_) endpoints.push_back(endpoint);
@@ -29,7 +31,7 @@ std::vector<std::string> Roster::endpoints() const {
 }
 
 void Roster::record_metrics(const std::string& endpoint, const MetricsPage& page) {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   const auto found = members_.find(endpoint);
   if (found == members_.end()) return;
   found->second.state = page.value("etcd_server_has_leader") == 0.0 ? State::kLeaderless : State::kMayServe;
@@ -38,12 +40,12 @@ void Roster::record_metrics(const std::string& endpoint, const MetricsPage& page
 }
 
 void Roster::record_no_response(const std::string& endpoint) {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   if (const auto found = members_.find(endpoint); found != members_.end()) found->second.state = State::kDown;
 }
 
 Json Roster::outage() const {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   std::map<State, std::multiset<std::string>> names;
   std::size_t cluster_size = members_.size();
   for (const auto& [endpoint, member] : members_) {

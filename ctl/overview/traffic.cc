@@ -4,6 +4,8 @@
 #include <future>
 #include <utility>
 
+#include "serve/mutex_lock.h"
+
 namespace ctl {
 namespace {
 
@@ -90,14 +92,14 @@ void TrafficSampler::sample() {
   while (probes_.size() > (probed ? kProbesKept : 0)) probes_.pop_front();
   point.p50_seconds = latency.empty() ? probe_quantile(probes_, 0.5) : bucket_quantile(latency, 0.5);
   point.p99_seconds = latency.empty() ? probe_quantile(probes_, 0.99) : bucket_quantile(latency, 0.99);
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   if (point.rate) from_requests_ = !latency.empty();
   if (points_.size() == kPointsKept) points_.pop_front();
   points_.push_back(point);
 }
 
 Json TrafficSampler::columns() const {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   Json columns = {{"latency_source", from_requests_ ? "requests" : "probes"}};
   for (const char* name : {"time_ms", "requests_per_second", "p50_ms", "p99_ms"}) columns[name] = Json::array();
   for (const Point& point : points_) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "gateway/support/text.h"
+#include "serve/mutex_lock.h"
 
 namespace gateway {
 namespace {
@@ -47,7 +48,7 @@ conclave::Status Callers::refresh(const conclave::CallOptions& call) {
   if (!status && !is_login_failure(status.error()) && status.error().code != Code::kPermissionDenied) return result;
   const Authentication now = !status || status->enabled ? Authentication::kEnabled : Authentication::kDisabled;
   std::map<Credentials, Connection> closed_after_unlock;
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   if (started < last_refresh_) return result;
   last_refresh_ = started;
   if (status && now == authentication_ && status->revision == auth_revision_) return result;
@@ -68,7 +69,7 @@ std::shared_ptr<const Caller> Callers::find(const std::optional<Credentials>& cr
   if (!credentials && anonymous_) return anonymous_;
   if (!credentials || credentials->user.empty() || credentials->password.empty())
     refuse(Code::kPermissionDenied, "send USER:PASSWORD of a Conclave user as the token, or use Basic authentication");
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   const auto found = known_.find(*credentials);
   return found == known_.end() ? nullptr : found->second;
 }
@@ -90,7 +91,7 @@ std::shared_ptr<const Caller> Callers::log_in(const Credentials& credentials) {
   auto caller = std::make_shared<Caller>(
       Caller{.credentials = credentials, .generation = generation_, .key_prefix = options_.key_prefix});
   caller->permissions = read_permissions(connect(credentials), credentials.user);
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   if (known_.size() >= kKnownCallersMax) known_.erase(known_.begin());
   if (caller->generation == generation_) known_.emplace(credentials, caller);
   return caller;
@@ -103,7 +104,7 @@ conclave::Client Callers::client_of(const Caller& caller) {
     return own_;
   }
   {
-    const absl::MutexLock lock(&mutex_);
+    const serve::MutexLock lock(mutex_);
     if (const auto found = connections_.find(caller.credentials); found != connections_.end()) {
       found->second.last_use = ++sequence_;
       return found->second.client;
@@ -111,7 +112,7 @@ conclave::Client Callers::client_of(const Caller& caller) {
   }
   conclave::Client client = connect(caller.credentials);
   decltype(connections_)::node_type closed_after_unlock;
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   if (connections_.size() >= kUserConnectionsMax) {
     closed_after_unlock = connections_.extract(
         std::ranges::min_element(connections_, {}, [](const auto& entry) { return entry.second.last_use; }));

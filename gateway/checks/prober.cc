@@ -7,6 +7,7 @@
 
 #include "gateway/definition/format.h"
 #include "gateway/support/pause.h"
+#include "serve/mutex_lock.h"
 
 namespace gateway {
 namespace {
@@ -100,7 +101,7 @@ void Prober::run(const std::stop_token& stop) {
 }
 
 void Prober::assign(const DefinitionTable& table, const Roster& roster, bool roster_changed) {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   const TimePoint now = std::chrono::steady_clock::now();
   auto before = std::exchange(jobs_, {});
   for (const auto& [service, definitions] : table.services) {
@@ -132,7 +133,7 @@ void Prober::assign(const DefinitionTable& table, const Roster& roster, bool ros
 // At the limit, the checks that have waited longest go first. Hosts that are down hold a slot for the whole timeout,
 // so failing checks leave some to the others.
 void Prober::start_due(const std::string& own_key) {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   const TimePoint now = std::chrono::steady_clock::now();
   std::vector<SharedJob> due;
   std::vector<const Definition*> probed;
@@ -160,7 +161,7 @@ void Prober::start_due(const std::string& own_key) {
 
 void Prober::conclude(const SharedJob& job, const probe::Outcome& outcome, TimePoint started) {
   using Kind = probe::Outcome::Kind;
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   const TimePoint now = std::chrono::steady_clock::now();
   const ActiveCheck& check = *job->check;
   --in_flight_;
@@ -188,7 +189,7 @@ void Prober::conclude(const SharedJob& job, const probe::Outcome& outcome, TimeP
   job->busy = true;
   writes_.post([this, job, own_key = job->prober, definition = job->definition, edit, now] {
     const bool stored = store(own_key, *definition, edit, now + kResultAgeMax);
-    const absl::MutexLock relock(&mutex_);
+    const serve::MutexLock relock(mutex_);
     job->busy = false;
     if (stored) job->concluded = now;
     if (!stored) job->due = std::min(job->due, now + kRetryDelay);
@@ -199,7 +200,7 @@ void Prober::review(const std::shared_ptr<const Catalog>& catalog, const std::st
   if (probed_ == 0 && unprobed_ == 0) return;
   const std::int64_t now_ms = absl::ToUnixMillis(absl::Now());
   const AddressReuse reuse(*catalog, now_ms);
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   for (const auto& [key, job] : jobs_) {
     const Definition& definition = *job->definition;
     if (job->prober != own_key || !definition.checks.only_active() || job->check != definition.checks.active.data())
@@ -250,7 +251,7 @@ void Prober::revise(const SharedJob& job, const std::string& own_key, const Edit
       return stored.revision == reviewed->revision ? edit(stored) : Effect{};
     };
     store(own_key, *reviewed, unless_changed, now + kResultAgeMax);
-    const absl::MutexLock relock(&mutex_);
+    const serve::MutexLock relock(mutex_);
     job->reviewing = false;
   });
 }

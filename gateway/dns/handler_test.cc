@@ -14,6 +14,8 @@
 #include <thread>
 #include <vector>
 
+#include "serve/mutex_lock.h"
+
 namespace gateway::dns {
 namespace {
 
@@ -73,14 +75,14 @@ bool eventually(const std::function<bool()>& condition) {
 // Replaces the system's resolver. The lookup of "slow" blocks until it is released.
 struct FakeHosts {
   void set(const std::string& name, serve::Resolver::Result result) {
-    const absl::MutexLock lock(&mutex);
+    const serve::MutexLock lock(mutex);
     results[name] = std::move(result);
   }
 
   serve::Resolver::Result lookup(const std::string& name) {
     ++lookups;
     if (name == "slow") released.WaitForNotification();
-    const absl::MutexLock lock(&mutex);
+    const serve::MutexLock lock(mutex);
     return results.contains(name) ? results[name] : serve::Resolver::Result{.error = EAI_NONAME};
   }
 

@@ -6,6 +6,7 @@
 
 #include "gateway/dns/message.h"
 #include "probe/networks.h"
+#include "serve/mutex_lock.h"
 
 namespace gateway::dns {
 namespace {
@@ -25,7 +26,7 @@ HostCache::HostCache(const DnsOptions& options, serve::Resolver::Lookup lookup)
 
 HostCache::Host HostCache::find(const std::string& name, Clock::time_point now) {
   if (in_domain(name, domain_)) return {.known = true};
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   if (now >= next_sweep_) {
     absl::erase_if(entries_, [&](const auto& entry) { return entry.second.next_lookup < now - kUnusedLifetime; });
     next_sweep_ = now + kRefreshInterval;
@@ -52,7 +53,7 @@ void HostCache::store(const std::string& name, serve::Resolver::Result result) {
   if (found.empty()) warnings_.add("DNS cannot resolve the instance address \"" + name + "\": " + problem);
   std::ranges::sort(found, {}, [](const std::string& ip) { return std::pair(ip.find(':') != std::string::npos, ip); });
   found.resize(std::min(found.size(), kMaxHostAddresses));
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   auto& [host, next_lookup] = entries_[name];
   // After any other error, the last addresses stay in use.
   if (result.error == 0 || result.error == EAI_NONAME || result.error == EAI_NODATA)

@@ -3,12 +3,13 @@
 #include <absl/strings/escaping.h>
 
 #include "gateway/dns/message.h"
+#include "serve/mutex_lock.h"
 
 namespace gateway::dns {
 
 void Warnings::add(const std::string& message) {
   constexpr std::size_t kMaxMessages = 100;
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   if (const auto now = std::chrono::steady_clock::now(); now >= next_reset_) {
     logged_.clear();
     next_reset_ = now + std::chrono::hours(1);

@@ -1,6 +1,7 @@
 #include "gateway/http/body_cache.h"
 
 #include "gateway/support/text.h"
+#include "serve/mutex_lock.h"
 
 namespace gateway {
 namespace {
@@ -16,7 +17,7 @@ std::size_t entry_bytes(const std::string& key, const std::string& body) {
 }  // namespace
 
 BodyCache::Body BodyCache::find(const std::string& key, Index index) {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   const auto found = entries_.find(key);
   if (found == entries_.end() || found->second.first > index) return nullptr;
   if (found->second.first == index) return found->second.second;
@@ -27,7 +28,7 @@ BodyCache::Body BodyCache::find(const std::string& key, Index index) {
 
 BodyCache::Body BodyCache::store(const std::string& key, Index index, std::string text) {
   const std::size_t bytes = entry_bytes(key, text);
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   if (cached_bytes_ + bytes > kCachedBytesMax) {
     entries_.clear();
     cached_bytes_ = 0;

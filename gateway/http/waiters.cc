@@ -4,10 +4,12 @@
 #include <iterator>
 #include <utility>
 
+#include "serve/mutex_lock.h"
+
 namespace gateway {
 
 bool Waiters::add(Waiter waiter) {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   if (waiting_.size() >= limit_) return false;
   changed_ = changed_ || waiter.ready();  // its notification may have come already
   if (!stopped_) waiting_.push_back(std::move(waiter));
@@ -15,18 +17,18 @@ bool Waiters::add(Waiter waiter) {
 }
 
 void Waiters::notify() {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   changed_ = true;
 }
 
 std::size_t Waiters::size() const {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   return waiting_.size();
 }
 
 void Waiters::stop() {
   {
-    const absl::MutexLock lock(&mutex_);
+    const serve::MutexLock lock(mutex_);
     stopped_ = changed_ = true;
     waiting_.clear();
   }
@@ -40,7 +42,7 @@ void Waiters::run() {
 }
 
 bool Waiters::take_due(std::vector<Waiter>& due) {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   mutex_.AwaitWithTimeout(absl::Condition(&changed_), absl::Milliseconds(50));
   const bool changed = std::exchange(changed_, false);
   const Clock::time_point now = Clock::now();

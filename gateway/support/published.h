@@ -5,17 +5,19 @@
 
 #include <memory>
 
+#include "serve/mutex_lock.h"
+
 namespace gateway {
 
 template <class T>
 class Published {
  public:
   std::shared_ptr<const T> get() const {
-    const absl::MutexLock lock(&mutex_);
+    const serve::MutexLock lock(mutex_);
     return value_;
   }
   void set(std::shared_ptr<const T> value) {
-    const absl::MutexLock lock(&mutex_);
+    const serve::MutexLock lock(mutex_);
     value_.swap(value);
   }
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "conclave/result.h"
+#include "serve/mutex_lock.h"
 
 namespace gateway {
 
@@ -19,7 +20,7 @@ class SharedSync {
 
   // Blocks, and throws conclave::Exception.
   void run(TimePoint arrived, const std::stop_token& stop) const {
-    const absl::MutexLock lock(&mutex_);
+    const serve::MutexLock lock(mutex_);
     if (began_ <= arrived) {
       const TimePoint now = std::chrono::steady_clock::now();
       result_ = sync_(stop);

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "serve/mutex_lock.h"
+
 namespace gateway {
 
 WorkQueue::WorkQueue(int threads) {
@@ -14,13 +16,13 @@ WorkQueue::WorkQueue(int threads) {
 }
 
 void WorkQueue::post(std::function<void()> job) {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   if (!stopped_) jobs_.push_back(std::move(job));
   posted_.Signal();
 }
 
 std::function<void()> WorkQueue::next() {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   while (jobs_.empty() && !stopped_) posted_.Wait(&mutex_);
   if (stopped_) return nullptr;
   auto job = std::move(jobs_.front());
@@ -30,7 +32,7 @@ std::function<void()> WorkQueue::next() {
 
 void WorkQueue::stop() {
   {
-    const absl::MutexLock lock(&mutex_);
+    const serve::MutexLock lock(mutex_);
     stopped_ = true;
     jobs_.clear();
     posted_.SignalAll();

@@ -8,6 +8,7 @@
 #include "gateway/definition/format.h"
 #include "gateway/support/pause.h"
 #include "gateway/support/text.h"
+#include "serve/mutex_lock.h"
 
 namespace gateway {
 
@@ -50,14 +51,14 @@ void DefinitionView::run(const std::stop_token& stop) {
     refresh();
     // A stream of changes takes at most a fifth of a core.
     pause_for(std::min<std::chrono::nanoseconds>(4 * (std::chrono::steady_clock::now() - start), 4 * kTick), stop);
-    const absl::MutexLock lock(&wake_mutex_);
+    const serve::MutexLock lock(wake_mutex_);
     wake_mutex_.AwaitWithTimeout(absl::Condition(&woken_), absl::FromChrono(kTick));
     woken_ = false;
   }
 }
 
 void DefinitionView::wake() {
-  const absl::MutexLock lock(&wake_mutex_);
+  const serve::MutexLock lock(wake_mutex_);
   woken_ = true;
 }
 
@@ -67,7 +68,7 @@ bool DefinitionView::is_denied(const std::stop_token& stop) const {
 }
 
 void DefinitionView::refresh() {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   const auto snapshot = source_.snapshot();
   if (!snapshot.ready()) return;
   const bool loaded = std::exchange(resets_, snapshot.resets()) != snapshot.resets() || !table_;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "gateway/definition/definition.h"
+#include "serve/mutex_lock.h"
 
 namespace gateway {
 
@@ -23,13 +24,13 @@ class PastHolders {
         !(came_from(definition.instance.address) || came_from("127.0.0.1") || came_from("::1") ||
           std::ranges::any_of(definition.checks.active.front().addresses, came_from)))
       return;
-    const absl::MutexLock lock(&mutex_);
+    const serve::MutexLock lock(mutex_);
     if (recent_.size() >= 100'000) earlier_ = std::exchange(recent_, {});
     recent_.insert(absl::HashOf(definition.plain_id(), definition.registered_from));
   }
 
   bool contains(const std::string& id, const std::string& host) const {
-    const absl::MutexLock lock(&mutex_);
+    const serve::MutexLock lock(mutex_);
     return recent_.contains(absl::HashOf(id, host)) || earlier_.contains(absl::HashOf(id, host));
   }
 

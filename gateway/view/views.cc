@@ -1,5 +1,7 @@
 #include "gateway/view/views.h"
 
+#include "serve/mutex_lock.h"
+
 namespace gateway {
 
 ServiceView::ServiceView(const conclave::Client& client, conclave::ServiceCatalogOptions options,
@@ -17,12 +19,12 @@ ServiceView::ServiceView(const conclave::Client& client, conclave::ServiceCatalo
 
 ServiceView::~ServiceView() {
   definitions_.reset();
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   table_ = nullptr;
 }
 
 void ServiceView::refresh(std::shared_ptr<const DefinitionTable> table) {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   const bool redefined = table != nullptr;
   if (redefined) table_ = std::move(table);
   const auto now = table_ ? source_.snapshot() : nullptr;
@@ -55,12 +57,12 @@ KeyView::KeyView(const conclave::Client& client, std::string prefix, Hooks hooks
                                                      {.prefix = prefix_, .decode = decode, .reconcile = reconcile})
             .or_throw();
       }()) {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   active_ = true;
 }
 
 KeyView::~KeyView() {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   active_ = false;
 }
 
@@ -73,7 +75,7 @@ conclave::Status KeyView::catch_up(const std::stop_token& stop) {
 }
 
 void KeyView::refresh() {
-  const absl::MutexLock lock(&mutex_);
+  const serve::MutexLock lock(mutex_);
   if (!active_) return;
   const KeyTable::Snapshot now = source_.snapshot();
   const std::pair version{now.resets(), now.revision()};
