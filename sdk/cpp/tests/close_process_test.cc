@@ -193,16 +193,16 @@ void destroy_in_handler(const testing::TestServer& server,
                         const std::function<std::shared_ptr<void>(const Client&)>& open) {
   std::optional<Client> client = server.client();
   const std::weak_ptr<internal::Core> core = internal::Access::handle(*client)->core();
-  const std::stop_source alone;
-  const std::stop_source running;
-  nonblocking::get(*client, "key", {}, [owned = open(*client), running, alone](const auto&) {
+  std::stop_source alone;
+  std::stop_source running;
+  nonblocking::get(*client, "key", {}, [owned = open(*client), running, alone](const auto&) mutable {
     running.request_stop();
     internal::wait_for_stop(alone.get_token());
   });
   internal::wait_for_stop(running.get_token());
   client.reset();
   // The release starts on the timer thread, so it cannot outrun a client that ends without waiting.
-  core.lock()->loop().post([alone] {
+  core.lock()->loop().post([alone]() mutable {
     alone.request_stop();
     std::this_thread::sleep_for(20ms);
   });

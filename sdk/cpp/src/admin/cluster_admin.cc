@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "admin/headerless_call.h"
-#include "client/core.h"
 #include "client/calls/proxy_reply.h"
+#include "client/core.h"
 #include "codec/codec.h"
 
 namespace conclave {

@@ -5,8 +5,8 @@
 
 #include "admin/download.h"
 #include "admin/headerless_call.h"
-#include "client/core.h"
 #include "client/calls/proxy_reply.h"
+#include "client/core.h"
 #include "codec/codec.h"
 
 namespace conclave {

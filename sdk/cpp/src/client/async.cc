@@ -6,8 +6,8 @@
 
 #include "client/calls/drivers.h"
 #include "client/calls/legacy_results.h"
-#include "client/core.h"
 #include "client/calls/prepared_txn.h"
+#include "client/core.h"
 #include "codec/codec.h"
 #include "conclave/nonblocking.h"
 

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "client/calls/conflicts.h"
+#include "client/calls/prepared_txn.h"
 #include "client/core.h"
 #include "client/members/endpoint_urls.h"
-#include "client/calls/prepared_txn.h"
 #include "client/secrets.h"
 #include "codec/codec.h"
 #include "http/transport.h"

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "client/address.h"
-#include "client/members/endpoint_urls.h"
 #include "client/calls/proxy_reply.h"
+#include "client/members/endpoint_urls.h"
 #include "conclave/client.h"
 
 namespace conclave {

@@ -22,7 +22,9 @@ tl::unexpected<Error> system_error(const std::string& path, int error) {
   return fail(error == ENOENT ? Code::kNotFound : Code::kUnavailable, path + ": " + errno_text(error));
 }
 
-Descriptor open_file(const std::string& path, int flags) { return Descriptor(::open(path.c_str(), flags | O_CLOEXEC, 0600)); }
+Descriptor open_file(const std::string& path, int flags) {
+  return Descriptor(::open(path.c_str(), flags | O_CLOEXEC, 0600));
+}
 
 bool write_all(int fd, std::string_view text) {
   while (!text.empty()) {

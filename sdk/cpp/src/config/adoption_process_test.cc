@@ -126,7 +126,7 @@ TEST_F(ConfigAdoption, AValidationThatIsInterruptedByStoppingOpenIsNoRejection) 
   reported.wait_ready().or_throw();
   for (const std::string offered : {"one", "canary"}) {
     if (offered == "canary") releases.start_canary(mode(offered));
-    const std::stop_source stop;
+    std::stop_source stop;
     std::vector<std::string> validated;
     const auto interrupted = [&](const std::string& value) -> Status {
       validated.push_back(value);

@@ -34,7 +34,7 @@ void HttpExchange::start(std::shared_ptr<HttpConnection> connection, std::functi
 void HttpExchange::refuse(HttpReply reply) {
   reply.local = true;
   if (over_.exchange(true)) return;
-  const HttpDone done = std::move(done_);
+  const HttpDone done = std::exchange(done_, nullptr);
   done(std::move(reply));
 }
 
@@ -163,7 +163,7 @@ void HttpExchange::on_end(int status, std::string failure, bool reusable) {
   if (refusal == PortRefusal::kTlsRequired)
     reply = {.failure = "the port requires TLS, so use https://", .wrong_scheme = true};
   if (is_missing_tls(reply.failure)) reply.failure += "; the port may not use TLS, so try http://";
-  const HttpDone done = std::move(done_);
+  const HttpDone done = std::exchange(done_, nullptr);
   done(std::move(reply));
 }
 

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "conclave/async.h"
@@ -239,7 +240,7 @@ TEST_F(Nonblocking, SessionThatFailsToOpenEndsItsCallbackOnTheHandlersThread) {
   std::atomic<std::thread::id> ended_on;
   std::promise<std::thread::id> handled_on;
   SessionOptions options{.on_state = notes_its_end(ended_on), .call = {.timeout = 0s}};
-  nonblocking::open_session(client_, std::move(options),
+  nonblocking::open_session(client_, std::exchange(options, {}),
                             [&](const auto&) { handled_on.set_value(std::this_thread::get_id()); });
   const std::thread::id expected = handled_on.get_future().get();
   EXPECT_EQ(ended_on.load(), expected);

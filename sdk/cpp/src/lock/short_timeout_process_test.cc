@@ -69,7 +69,7 @@ TEST_F(ShortTimeout, KeepsTheIdleConnectionsOfTheOnlyMember) {
   allow_slow_member(client);
   Access::core(client).tuning().call_quiet = 60s;
   first_.swallow(kEncodedKey);
-  const std::stop_source stop;
+  std::stop_source stop;
   auto put = std::async(std::launch::async, [&] { return client.put("k", "v", {.call = {.stop = stop.get_token()}}); });
   ASSERT_TRUE(eventually([&] { return first_.swallowed() > 0; }));
   (void)client.status({.timeout = 30s}).or_throw();  // leaves an idle connection

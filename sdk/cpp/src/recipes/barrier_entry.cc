@@ -7,8 +7,8 @@
 #include "lock/holder_lookup.h"
 #include "lock/waiter.h"
 #include "lock/write_protocol.h"
-#include "watch/changes.h"
 #include "recipes/grace.h"
+#include "watch/changes.h"
 
 namespace conclave::inline v1::internal {
 

@@ -8,8 +8,8 @@
 #include "lock/acquisition.h"
 #include "lock/claim.h"
 #include "lock/ownership.h"
-#include "watch/changes.h"
 #include "recipes/barrier_entry.h"
+#include "watch/changes.h"
 
 namespace conclave {
 inline namespace v1 {

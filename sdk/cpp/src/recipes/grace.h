@@ -15,8 +15,9 @@ class Grace {
  public:
   Grace(Core& core, const Limit& limit)
       : deadline_(limit.deadline == kNever ? kNever : limit.deadline + kPeriod),
-        on_stop_(limit.stop,
-                 [&core, later = later_] { core.loop().at(after(kPeriod), [later] { later.request_stop(); }); }) {}
+        on_stop_(limit.stop, [&core, later = later_] {
+          core.loop().at(after(kPeriod), [source = later]() mutable { source.request_stop(); });
+        }) {}
 
   Limit limit() const { return Limit(deadline_, later_.get_token()); }
 

@@ -34,13 +34,13 @@ TEST_F(LateRecipeRequest, AStoppedPopReturnsTheItemThatItHasDeleted) {
   by_priority.push("c", 1).or_throw();
 
   std::stop_source stop;
-  lose_response_to(kDeleteOperation, [stop] { stop.request_stop(); });
+  lose_response_to(kDeleteOperation, [stop]() mutable { stop.request_stop(); });
   EXPECT_EQ(queue.pop({.stop = stop.get_token()}).or_throw(), "a");
   EXPECT_EQ(queue.pop({.stop = stop.get_token()}).error().code, Code::kCancelled);
   EXPECT_EQ(keys_below(root, "r/q/"), 1);
 
   stop = {};
-  lose_response_to(kDeleteOperation, [stop] { stop.request_stop(); });
+  lose_response_to(kDeleteOperation, [stop]() mutable { stop.request_stop(); });
   EXPECT_EQ(by_priority.try_pop({.stop = stop.get_token()}).or_throw(), "c");
 }
 
@@ -48,7 +48,7 @@ TEST_F(LateRecipeRequest, AStoppedPopDoesNotWaitForeverForItsDelete) {
   const Queue queue(user, "r/q");
   queue.push("a").or_throw();
   proxy.swallow(kDeleteOperation);
-  const std::stop_source stop;
+  std::stop_source stop;
   auto popping = std::async(std::launch::async, [&] { return queue.pop({.timeout = 60s, .stop = stop.get_token()}); });
   EXPECT_TRUE(testing::eventually([&] { return proxy.swallowed() > 0; }));
   stop.request_stop();
@@ -86,7 +86,7 @@ TEST_F(LateRecipeRequest, AnExtraParticipantDoesNotJoinThroughALostResponse) {
 }
 
 TEST_F(LateRecipeRequest, AStoppedEnterJoinsTheRoundThatHasCountedIt) {
-  const std::stop_source stop;
+  std::stop_source stop;
   auto stopped = std::async(std::launch::async,
                             [&] { return DoubleBarrier(session, "locks/d", 2).enter({.stop = stop.get_token()}); });
   ASSERT_TRUE(keys_become(root, "locks/d/waiters/", 1));

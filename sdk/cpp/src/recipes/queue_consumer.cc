@@ -9,9 +9,9 @@
 #include "client/calls/turns.h"
 #include "client/calls/waits.h"
 #include "lock/write_protocol.h"
-#include "watch/changes.h"
 #include "recipes/grace.h"
 #include "runtime/random.h"
+#include "watch/changes.h"
 #include "watch/scoped_watch.h"
 
 namespace conclave::inline v1::internal {

@@ -6,6 +6,7 @@
 #include <exception>
 #include <mutex>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "runtime/platform.h"
@@ -134,7 +135,7 @@ bool CallbackQueue::post(std::function<void()> callback) {
   auto& pool = *state_->pool;
   std::scoped_lock lock(pool.mutex);
   if (state_->closed || pool.stopped || state_->waiting.size() >= kCallbacksWaitingMax) return false;
-  state_->waiting.push_back(std::move(callback));
+  state_->waiting.push_back(std::exchange(callback, nullptr));
   if (!state_->scheduled) {
     state_->scheduled = true;
     pool.schedule(state_);

@@ -11,6 +11,8 @@
 #include <mutex>
 #include <utility>
 
+#include "runtime/guarded.h"
+
 namespace conclave::inline v1::internal {
 
 // The process in which it was made.
@@ -27,7 +29,9 @@ class Birthplace {
 // before main(): another thread may fork in the middle of it.
 template <std::mutex& mutex>
 int free_after_fork() {
-  return ::pthread_atfork([] { mutex.lock(); }, [] { mutex.unlock(); }, [] { mutex.unlock(); });
+  const auto lock = []() CONCLAVE_ANNOTATE(no_thread_safety_analysis) { mutex.lock(); };
+  const auto unlock = []() CONCLAVE_ANNOTATE(no_thread_safety_analysis) { mutex.unlock(); };
+  return ::pthread_atfork(lock, unlock, unlock);
 }
 
 // As std::make_shared, for what has threads or talks to the cluster in its destructor: in a forked child that does not

@@ -1,6 +1,7 @@
 #include "runtime/handler_queue.h"
 
 #include <exception>
+#include <utility>
 
 #include "runtime/signal_mask.h"
 #include "runtime/weak_call.h"
@@ -15,7 +16,7 @@ void HandlerQueue::push(std::function<void()> handler) {
   {
     const MutexGuard lock(mutex_);
     if (mode_ == Mode::kDiscard) return;
-    waiting_.push_back(std::move(handler));
+    waiting_.push_back(std::exchange(handler, nullptr));
     if (mode_ == Mode::kCallbackThread) {
       if (!std::exchange(posted_, true)) queue_->post(weak_call(this, &HandlerQueue::run_next));
       return;
@@ -25,7 +26,7 @@ void HandlerQueue::push(std::function<void()> handler) {
 }
 
 void HandlerQueue::dispatch(bool bypass, std::function<void()> handler) {
-  if (!bypass && !bypass_) return push(std::move(handler));
+  if (!bypass && !bypass_) return push(std::exchange(handler, nullptr));
   ++bypassing_handlers;
   std::exception_ptr thrown;
   try {

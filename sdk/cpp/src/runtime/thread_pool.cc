@@ -35,7 +35,7 @@ class PoolState : public std::enable_shared_from_this<PoolState> {
   void post(Executor::Work work) CONCLAVE_EXCLUDES(mutex_) {
     const MutexGuard lock(mutex_);
     if (stopped_) return;
-    waiting_.push_back({std::move(work), Clock::now() + kPoolGrowthDelay});
+    waiting_.push_back({std::exchange(work, nullptr), Clock::now() + kPoolGrowthDelay});
     wake_.notify_one();
     alert_standby();
   }
@@ -144,7 +144,7 @@ class ThreadPool final : public Executor {
   ThreadPool(const ThreadPool&) = delete;
   ThreadPool& operator=(const ThreadPool&) = delete;
 
-  void post(Work work) override { state_->post(std::move(work)); }
+  void post(Work work) override { state_->post(std::exchange(work, nullptr)); }
   void stop() override { state_->stop(); }
   bool on_thread() const override { return state_->on_thread(); }
 

@@ -110,7 +110,7 @@ Result<Session> Session::open(const Client& client, SessionOptions options) {
 
 void nonblocking::open_session(const Client& client, SessionOptions options, Completion<Session> done) {
   auto callbacks = std::make_shared<internal::CallbackOwner>();
-  auto task = internal::open_session(client, std::move(options), callbacks);
+  auto task = internal::open_session(client, std::exchange(options, {}), callbacks);
   const internal::RunsOn runs_on = done.runs_on();
   Completion<Session> owner = [callbacks = std::move(callbacks),
                                done = std::move(done)](Result<Session> session) mutable {

@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/login.h"
 #include "client/calls/proxy_reply.h"
+#include "client/login.h"
 #include "codec/codec.h"
 #include "watch/watch_core.h"
 

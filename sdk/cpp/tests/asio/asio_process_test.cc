@@ -42,7 +42,7 @@ TEST_F(Asio, HandlerIsPostedEvenIfTheLoopItselfEndsTheCall) {
 
 TEST_F(Asio, CompletionsDoNotWaitForBusyCallbackThreads) {
   std::atomic<int> blocked{0};
-  const std::stop_source released;
+  std::stop_source released;
   const auto block = [&](const conclave::WatchBatch&) {
     ++blocked;
     conclave::internal::wait_for_stop(released.get_token(), conclave::internal::after(20s));

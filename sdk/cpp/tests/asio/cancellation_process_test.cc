@@ -200,7 +200,7 @@ void lock_erased(const conclave::Mutex& mutex, const conclave::CallOptions& call
 }
 
 TEST_F(Asio, AnyCompletionHandlerIsPostedToItsExecutor) {
-  const std::stop_source stopped;
+  std::stop_source stopped;
   stopped.request_stop();
   const auto strand = asio::make_strand(io_);
   const auto unknown = asio::make_strand(strand);

@@ -40,7 +40,7 @@ class InlineCompletion : public ::testing::Test {
       internal::wait_for_stop(released_.get_token());
     };
   }
-  void expect_handler_ends_client(const std::stop_source& stop = {}) {
+  void expect_handler_ends_client(std::stop_source stop = {}) {
     const std::weak_ptr<internal::Core> core = Access::handle(*client_)->core();
     client_.reset();
     released_.request_stop();
@@ -69,7 +69,7 @@ TEST_F(InlineCompletion, NeedsNoCallbackThread) {
 TEST_F(InlineCompletion, HandlerDoesNotWaitForThatOfAnotherThread) {
   nonblocking::grant_lease(*client_, 60s, {}, last_owner());
   EXPECT_TRUE(completed(1));
-  const std::stop_source stopped;
+  std::stop_source stopped;
   stopped.request_stop();
   nonblocking::get(*client_, "k", {.call = {.stop = stopped.get_token()}}, [this](const auto&) { ++completions_; });
   EXPECT_EQ(completions_, 2);
@@ -137,7 +137,7 @@ TEST_F(InlineCompletion, TimeoutMayEndTheClient) {
 
 TEST_F(InlineCompletion, StopRequestMayEndTheClient) {
   server_.pause();
-  const std::stop_source stop;
+  std::stop_source stop;
   nonblocking::get(*client_, "k", {.call = {.stop = stop.get_token()}}, last_owner(client_));
   expect_handler_ends_client(stop);
 }
@@ -146,8 +146,8 @@ TEST_F(InlineCompletion, DrainDoesNotCompleteWhileIdleRuns) {
   Registry registry(*client_);
   Registration registration = registry.add({.service = "s", .id = "a", .address = "127.0.0.1", .port = 80}).or_throw();
   registration.wait_ready().or_throw();
-  const std::stop_source stop;
-  const auto idle = [this, stop] {
+  std::stop_source stop;
+  auto idle = [this, stop]() mutable {
     stop.request_stop();
     EXPECT_FALSE(eventually([this] { return completions_ > 0; }, 200ms));
     return false;

@@ -127,9 +127,9 @@ TEST_F(ThreadLimitWithClient, RegistryAddFailsAndRegistersNothing) {
 
 TEST_F(ThreadLimitWithClient, ABlockedLostThreadGetsItsReliefLater) {
   internal::ThreadFiring firing;
-  const std::stop_source blocked;
-  const std::stop_source delayed;
-  const std::stop_source later;
+  std::stop_source blocked;
+  std::stop_source delayed;
+  std::stop_source later;
   const std::stop_callback block(blocked.get_token(), [&] { eventually([&] { return later.stop_requested(); }, 20s); });
   firing.fire(blocked);
   ASSERT_TRUE(eventually([&] { return blocked.stop_requested(); }));
@@ -193,7 +193,7 @@ TEST(ThreadLimit, InlineHandlerEndsItsClientWithoutANewThread) {
   const std::weak_ptr<internal::Core> core = internal::Access::handle(*client)->core();
   nonblocking::complete_inline(*client);
   server.pause();
-  const std::stop_source stop;
+  std::stop_source stop;
   nonblocking::get(*client, "k", {.call = {.stop = stop.get_token()}}, [&client](const auto& /*result*/) {
     const FreeThreads limit(0);
     client.reset();

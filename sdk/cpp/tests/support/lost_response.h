@@ -98,7 +98,7 @@ class LostResponse : public ::testing::Test {
   void expect_commit_after_abandoned_one(const Lock& lock, bool with_identity) {
     if (with_identity) proxy.swallow("/v3/once/abandon");
     std::stop_source stop;
-    auto abandoned = delay_request([stop] { stop.request_stop(); });
+    auto abandoned = delay_request([stop]() mutable { stop.request_stop(); });
     EXPECT_EQ(lock.commit(order("1"), {.stop = stop.get_token()}).error().outcome, Outcome::kMayHaveHappened);
     (void)delay_request(abandoned.get());
     EXPECT_TRUE(lock.commit(order("2")).or_throw().succeeded);

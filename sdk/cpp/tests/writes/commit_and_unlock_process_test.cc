@@ -194,8 +194,8 @@ TEST_F(CommitAndUnlock, DeletesTheLockInTheRevisionOfATransactionWithoutPuts) {
 
 TEST_F(CommitAndUnlockInFallback, DeletesItsWitnessIfTheOutcomeIsUnknown) {
   Lock lock = acquire();
-  const std::stop_source stop;
-  lose_response([stop] { stop.request_stop(); });
+  std::stop_source stop;
+  lose_response([stop]() mutable { stop.request_stop(); });
   const auto result = lock.commit_and_unlock(refused_order(), {.stop = stop.get_token()});
   EXPECT_EQ(result.error().outcome, Outcome::kMayHaveHappened);
   EXPECT_TRUE(testing::eventually([&] { return no_leased_keys(); }));
@@ -263,7 +263,7 @@ TEST_F(CommitAndUnlock, KeepsTheLockIfNothingHappened) {
 TEST_F(CommitAndUnlock, ReleasesInTheBackgroundIfTheOutcomeIsUnknown) {
   Lock lock = acquire();
   std::stop_source stop;
-  auto late = delay_request([stop] { stop.request_stop(); });
+  auto late = delay_request([stop]() mutable { stop.request_stop(); });
   EXPECT_EQ(lock.commit_and_unlock(order("1"), {.stop = stop.get_token()}).error().outcome, Outcome::kMayHaveHappened);
   EXPECT_TRUE(testing::eventually([&] { return no_leased_keys(); }));
   expect_released(lock);

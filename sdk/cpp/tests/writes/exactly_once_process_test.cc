@@ -32,8 +32,8 @@ class ExactlyOnce : public testing::LostResponse {
   // Starts a write with kPayload, and stops its call while the request is held back.
   template <class Write>
   Deliver abandoned(const Write& write, const std::string& text = base64_encode(kPayload)) {
-    const std::stop_source stop;
-    auto late = delay_request_with(text, [stop] { stop.request_stop(); });
+    std::stop_source stop;
+    auto late = delay_request_with(text, [stop]() mutable { stop.request_stop(); });
     EXPECT_EQ(write(CallOptions{.stop = stop.get_token()}).error().outcome, Outcome::kMayHaveHappened);
     return late.get();
   }

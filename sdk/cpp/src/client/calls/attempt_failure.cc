@@ -2,9 +2,9 @@
 
 #include <utility>
 
+#include "client/calls/proxy_reply.h"
 #include "client/core.h"
 #include "client/login.h"
-#include "client/calls/proxy_reply.h"
 #include "codec/codec.h"
 
 namespace conclave::inline v1::internal {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "client/address.h"
-#include "client/members/endpoints.h"
 #include "client/calls/proxy_reply.h"
+#include "client/members/endpoints.h"
 #include "http/transport.h"
 
 namespace conclave::inline v1::internal {

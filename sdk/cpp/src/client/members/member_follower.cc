@@ -2,10 +2,10 @@
 
 #include <utility>
 
+#include "client/calls/proxy_reply.h"
 #include "client/core.h"
 #include "client/members/endpoint_urls.h"
 #include "client/probes.h"
-#include "client/calls/proxy_reply.h"
 #include "codec/codec.h"
 
 namespace conclave::inline v1::internal {
