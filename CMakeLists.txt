@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.22...3.25)
 project(conclave VERSION 0.5.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
@@ -21,6 +21,9 @@ if(CONCLAVE_SDK_ONLY)
   return()
 endif()
 
+if(CMAKE_VERSION VERSION_LESS 3.25)
+  message(FATAL_ERROR "The server needs CMake 3.25 or later. To build only the SDK, pass -DCONCLAVE_SDK_ONLY=ON.")
+endif()
 enable_language(C)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

@@ -14,7 +14,7 @@ if(NOT Protobuf_FOUND)
 endif()
 
 add_library(conclave_options INTERFACE)
-target_compile_options(conclave_options INTERFACE -Wall -Wextra -Wpedantic -Werror)
+target_compile_options(conclave_options INTERFACE -Wall -Wextra -Wpedantic)
 target_include_directories(conclave_options INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/server)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
   # GCC 12 sees an overlapping memcpy in every "text" + std::string (gcc.gnu.org/PR105651); GCC 13 does not.

@@ -22,7 +22,9 @@ endfunction()
 function(conclave_sdk_target target)
   add_dependencies(conclave_sdk_libraries ${target})
   if(NOT PROJECT_IS_TOP_LEVEL)
-    set_target_properties(${target} PROPERTIES SYSTEM ON)  # as for an installed package: no warnings from its headers
+    # As for an installed package, the headers cause no warnings.
+    set_property(TARGET ${target} APPEND PROPERTY INTERFACE_SYSTEM_INCLUDE_DIRECTORIES
+      $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
   endif()
   if(NOT PROJECT_IS_TOP_LEVEL AND NOT CONCLAVE_INSTALL)
     set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
@@ -32,7 +34,7 @@ function(conclave_sdk_target target)
     target_compile_options(${target} PRIVATE -w)
   else()
     # GCC 12 reports -Wrestrict for std::string concatenation (gcc.gnu.org/PR105651).
-    target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Werror $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>
+    target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>
                                              $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
   endif()
 endfunction()

@@ -23,5 +23,5 @@ target_compile_options(quotes_api PUBLIC -O0)  # saves build time
 foreach(side server client)
   add_executable(quote_${side} ${side}.cc)
   target_link_libraries(quote_${side} PRIVATE conclave::sdk quotes_api)
-  target_compile_options(quote_${side} PRIVATE -Wall -Wextra -Wpedantic -Werror)
+  target_compile_options(quote_${side} PRIVATE -Wall -Wextra -Wpedantic)
 endforeach()

@@ -7,12 +7,16 @@ if(NOT CONCLAVE_TRANSPORT MATCHES "^(cpprestsdk|beast)$")
 endif()
 
 find_package(Threads REQUIRED)
-find_package(OpenSSL REQUIRED)
-find_package(Boost 1.74 CONFIG REQUIRED)
-if(NOT TARGET nlohmann_json::nlohmann_json)  # a parent project may provide it
+# A parent project may provide each of these as a target, and also Boost (private_boost.cmake).
+if(NOT TARGET OpenSSL::SSL)
+  find_package(OpenSSL REQUIRED)
+endif()
+if(NOT TARGET nlohmann_json::nlohmann_json)
   find_package(nlohmann_json 3.10 REQUIRED)
 endif()
-find_path(CONCLAVE_EXPECTED_INCLUDE_DIR tl/expected.hpp REQUIRED DOC "Headers of tl::expected (Debian: libexpected-dev)")
+if(NOT TARGET tl::expected)
+  find_path(CONCLAVE_EXPECTED_INCLUDE_DIR tl/expected.hpp REQUIRED DOC "Headers of tl::expected (Debian: libexpected-dev)")
+endif()
 
 # Adds directories of src/ to a target. In a unity build they form one translation unit.
 function(conclave_sdk_sources target group)
@@ -62,7 +66,11 @@ function(conclave_sdk_headers target)
   target_compile_features(${target} PUBLIC cxx_std_20)
   target_include_directories(${target} PUBLIC
     $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-  target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${CONCLAVE_EXPECTED_INCLUDE_DIR}>)
+  if(TARGET tl::expected)
+    target_link_libraries(${target} PUBLIC $<BUILD_INTERFACE:tl::expected>)
+  else()
+    target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${CONCLAVE_EXPECTED_INCLUDE_DIR}>)
+  endif()
 endfunction()
 
 include(${CMAKE_CURRENT_SOURCE_DIR}/testing.cmake)

@@ -14,7 +14,8 @@ if(NOT CONCLAVE_SANITIZE)
   conclave_sdk_headers(conclave_sdk_shared)
   # nodelete: what runs when the program forks or ends must still be there after a dlclose.
   target_link_options(conclave_sdk_shared PRIVATE -Wl,--version-script=${map} -Wl,-z,defs -Wl,-z,nodelete)
-  target_link_libraries(conclave_sdk_shared PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,conclave_sdk> PUBLIC Threads::Threads)
+  target_link_libraries(conclave_sdk_shared PRIVATE -Wl,--whole-archive conclave_sdk -Wl,--no-whole-archive
+    PUBLIC Threads::Threads)
   conclave_install(TARGETS conclave_sdk_shared EXPORT conclave-shared-targets)
   conclave_install(EXPORT conclave-shared-targets NAMESPACE conclave:: DESTINATION ${CONCLAVE_PACKAGE_DIR})
 endif()

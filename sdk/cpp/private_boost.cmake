@@ -2,13 +2,31 @@
 # functions and static data with the application's copy, whatever version and options that has. cpprestsdk's interface
 # contains Boost types, so that transport has to use the ordinary namespace.
 add_library(conclave_boost INTERFACE)
-target_link_libraries(conclave_boost INTERFACE Boost::headers)
+
+# A parent project may provide Boost. Boost's own CMake build has a target and an include directory for each library.
+set(provided "")
+foreach(target Boost::beast Boost::asio Boost::headers Boost::boost)
+  if(TARGET ${target})
+    list(APPEND provided ${target})
+  endif()
+endforeach()
+if(NOT provided)
+  find_package(Boost 1.74 CONFIG REQUIRED)
+  set(provided Boost::headers)
+endif()
+# Only the headers are used, so Boost's compiled libraries are neither built nor linked.
+foreach(target ${provided})
+  target_include_directories(conclave_boost SYSTEM INTERFACE $<TARGET_PROPERTY:${target},INTERFACE_INCLUDE_DIRECTORIES>)
+  target_compile_definitions(conclave_boost INTERFACE $<TARGET_PROPERTY:${target},INTERFACE_COMPILE_DEFINITIONS>)
+endforeach()
+# With Clang, Boost 1.74 would use std::result_of, which libc++ does not have in C++20.
+target_compile_definitions(conclave_boost INTERFACE BOOST_ASIO_HAS_STD_INVOKE_RESULT=1)
 if(NOT CONCLAVE_TRANSPORT STREQUAL beast)
   return()
 endif()
 
 # The namespace, and the names that Asio defines outside it. tests/package/private_symbols.py detects missing ones.
-set(names boost boost_asio_detail_posix_thread_function
+set(names boost asio_detail_posix_thread_function boost_asio_detail_posix_thread_function
   boost_asio_handler_alloc_helpers boost_asio_handler_cont_helpers boost_asio_handler_invoke_helpers)
 foreach(function prefer query require require_concept execution_bulk_execute execution_connect execution_execute
         execution_schedule execution_set_done execution_set_error execution_set_value execution_start execution_submit)
@@ -25,10 +43,41 @@ foreach(name ASIO_DISABLE_THREADS DISABLE_THREADS ASIO_SEPARATE_COMPILATION ASIO
   target_compile_options(conclave_boost INTERFACE -UBOOST_${name})
 endforeach()
 
+# The directories that contain boost/, among the include directories of the given targets and of all that they link.
+function(conclave_boost_roots result)
+  set(pending ${ARGN})
+  set(seen "")
+  set(roots "")
+  while(pending)
+    list(POP_FRONT pending item)
+    if(item IN_LIST seen)
+      continue()
+    endif()
+    list(APPEND seen "${item}")
+    if(TARGET "${item}")
+      foreach(property INTERFACE_INCLUDE_DIRECTORIES INTERFACE_LINK_LIBRARIES)
+        get_property(values TARGET ${item} PROPERTY ${property})
+        # Unwraps $<BUILD_INTERFACE:...> and $<$<CONFIG:...>:...>.
+        string(REGEX REPLACE [[\$<[A-Z_]+:|\$<|>:?]] ";" values "${values}")
+        list(APPEND pending ${values})
+      endforeach()
+    elseif(IS_ABSOLUTE "${item}" AND IS_DIRECTORY "${item}/boost")
+      list(APPEND roots "${item}")
+    endif()
+  endwhile()
+  set(${result} ${roots} PARENT_SCOPE)
+endfunction()
+
 # Boost includes some headers through macros, where the preprocessor also renames the directory in <boost/...>.
-get_target_property(hints Boost::headers INTERFACE_INCLUDE_DIRECTORIES)
-find_path(conclave_boost_root boost/version.hpp HINTS ${hints} ${Boost_INCLUDE_DIRS} REQUIRED NO_CACHE)
-set(alias ${CMAKE_CURRENT_BINARY_DIR}/private_boost)
-file(MAKE_DIRECTORY ${alias})
-file(CREATE_LINK ${conclave_boost_root}/boost ${alias}/conclave_boost SYMBOLIC)
-target_include_directories(conclave_boost SYSTEM INTERFACE ${alias})
+conclave_boost_roots(roots ${provided})
+if(NOT roots)  # a target need not name the compiler's default directories
+  find_path(conclave_boost_root boost/version.hpp REQUIRED NO_CACHE)
+  set(roots ${conclave_boost_root})
+endif()
+foreach(root ${roots})
+  list(FIND roots ${root} index)
+  set(alias ${CMAKE_CURRENT_BINARY_DIR}/private_boost/${index})
+  file(MAKE_DIRECTORY ${alias})
+  file(CREATE_LINK ${root}/boost ${alias}/conclave_boost SYMBOLIC)
+  target_include_directories(conclave_boost SYSTEM INTERFACE ${alias})
+endforeach()

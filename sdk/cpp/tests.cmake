@@ -13,7 +13,9 @@ conclave_compile_quickly(conclave_sdk_test_support)
 # Those labelled sdk_process also run under ASan, and against etcd if CONCLAVE_ETCD is set.
 function(conclave_sdk_process_test name)
   conclave_test(${name} ${ARGN} DEPS sdk_test_support LABELS process)
-  add_dependencies(${name} conclave)
+  if(NOT CONCLAVE_PREBUILT_SERVER)  # tests/toolchains/libcxx_test.sh cannot link the server
+    add_dependencies(${name} conclave)
+  endif()
   if("sdk_process" IN_LIST ARGN)
     set_property(GLOBAL APPEND PROPERTY CONCLAVE_SDK_PROCESS_TESTS ${name})
   endif()
@@ -71,10 +73,11 @@ conclave_sdk_process_test(sdk_host_tests PER_FILE sdk_ LABELS sdk_process thread
 # UBSan needs a free descriptor to check a virtual call.
 set_tests_properties(sdk_descriptor_limit_process_test PROPERTIES LABELS "process;threads")
 
-# conclave/asio.h with both kinds of Asio. Older versions do not detect that clang supports coroutines.
+# conclave/asio.h with both kinds of Asio. Older versions do not detect that clang has coroutines and invoke_result.
+find_package(Boost 1.74 CONFIG REQUIRED)
 conclave_sdk_process_test(sdk_asio_process_test SOURCES tests/asio/asio_process_test.cc LIBS Boost::headers
   LABELS sdk_process threads)
-target_compile_definitions(sdk_asio_process_test PRIVATE BOOST_ASIO_HAS_CO_AWAIT=1)
+target_compile_definitions(sdk_asio_process_test PRIVATE BOOST_ASIO_HAS_CO_AWAIT=1 BOOST_ASIO_HAS_STD_INVOKE_RESULT=1)
 target_compile_options(sdk_asio_process_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)  # for Asio's fences
 set(standalone_asio_tests tests/asio/asio_process_test.cc tests/asio/cancellation_process_test.cc)
 find_path(CONCLAVE_ASIO_INCLUDE_DIR asio/bind_cancellation_slot.hpp DOC "Standalone Asio 1.21 or later (Debian: libasio-dev)")

@@ -1,5 +1,5 @@
 # The project that pip builds (pyproject.toml). Conclave's own build includes only native/.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.22...3.25)
 project(conclave_sdk LANGUAGES NONE)
 set(top ${PROJECT_SOURCE_DIR}/../..)
 

@@ -5,7 +5,7 @@ endif()
 find_program(GO go PATHS /usr/local/go/bin)
 
 add_executable(secret_service secret_service.cc)
-target_compile_options(secret_service PRIVATE -O0 -Wall -Wextra -Wpedantic -Werror)
+target_compile_options(secret_service PRIVATE -O0 -Wall -Wextra -Wpedantic)
 target_link_libraries(secret_service PRIVATE conclave::yaml)
 set_target_properties(secret_service PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 

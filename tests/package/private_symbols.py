@@ -10,10 +10,10 @@ import subprocess
 import sys
 
 OWN = re.compile(r"conclave")
-# The first name in a mangled symbol, after the prefixes for vtables, guards, local statics and qualifiers.
-INTERFACE = re.compile(r"_Z(T[VIS]|GV)?[ZNKRPOF]*(S[tabsiod]|9__gnu_cxx|2tl|6__pstl)")
+# The first name in a mangled symbol, after the prefixes for vtables, thunks, guards, local statics and qualifiers.
+INTERFACE = re.compile(r"_Z(T[VIS]|T[hv][n0-9_]+|GV)?[ZNKRPOF]*(S[tabsiod]|9__gnu_cxx|2tl|6__pstl)")
 # Placement new and delete, type information of pointer and function types, and the compiler's helpers.
-LANGUAGE = re.compile(r"_Z(nw|na|dl|da)|_ZT[IS][PF]|DW\.ref\.|__clang_call_terminate$")
+LANGUAGE = re.compile(r"_Z(nw|na|dl|da)|_ZT[IS](P|K?F)|DW\.ref\.|__clang_call_terminate$")
 # A template of any library is shared code if one of its arguments is a type in the application's namespaces.
 SHARED_NAMESPACE = re.compile(r"(?<!\w)(boost|nlohmann|toml)::")
 

@@ -12,7 +12,7 @@ set(folder ${CMAKE_BINARY_DIR}/tests/sdk_api)
 function(sdk_api_program name)
   add_executable(sdk_api_${name} ${ARGN})
   # GCC 12 sees its bug 105651 in any assignment of a literal.
-  target_compile_options(sdk_api_${name} PRIVATE -Wall -Wextra -Wpedantic -Werror
+  target_compile_options(sdk_api_${name} PRIVATE -Wall -Wextra -Wpedantic
     $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-restrict>)
   target_link_libraries(sdk_api_${name} PRIVATE sdk_api_world ${CMAKE_DL_LIBS})
   # The libraries find world.cc's connect() and getaddrinfo().

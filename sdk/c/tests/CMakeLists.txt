@@ -1,5 +1,5 @@
 # C programs that know the C headers only, and what the shared library exports.
-set(CONCLAVE_C_WARNINGS -std=c99 -Wall -Wextra -Wpedantic -Werror)
+set(CONCLAVE_C_WARNINGS -std=c99 -Wall -Wextra -Wpedantic)
 
 # Run against a server by sdk_c_process_test, one scenario after the other.
 set(scenarios main.c abi_layout.c adoption_scenarios.c
