@@ -3,8 +3,8 @@ file(GLOB folders CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE
 foreach(folder ${folders})
   get_filename_component(folder ${folder} DIRECTORY)
   add_subdirectory(${folder})
-  # order_service needs the flags of its own libraries, which the precompiled header lacks.
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/main.cc AND NOT folder STREQUAL order_service)
+  # The precompiled header lacks the flags of order_service's libraries, and is not C++17.
+  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/main.cc AND NOT folder MATCHES "^(order_service|cxx17_program)$")
     conclave_compile_quickly(${folder})
   endif()
 endforeach()

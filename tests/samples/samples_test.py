@@ -213,6 +213,13 @@ def c_register(world):
     assert not world.below("/services/printers/")
 
 
+def cxx17_program(world):
+    world.call("put", {"key": b64("config/billing/batch"), "value": b64("7")})
+    with Programs(world, *[["cxx17_program"]] * 3) as programs:
+        assert sorted(map(int, re.findall(r"counted (\d+) orders", programs.ended()))) == [7, 14, 21], programs.text()
+    assert not world.below("/services/billing/")
+
+
 def main(program, samples, *names):
     names = names or [name for name in sorted(os.listdir(samples)) if os.path.isdir(os.path.join(samples, name))]
     names = [name for name in names if name not in ("asio_transfers", "grpc_quotes", "order_service", "python_orders")]  # they have their own tests
