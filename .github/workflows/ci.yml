@@ -21,7 +21,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [lint, tests, tooling, asan-sdk, stress, seeds, clients, packaging, browser, cpprestsdk, tsan, asan-rest, fuzz, unused-using]
+        stage: [lint, tests, tooling, asan-sdk, stress, seeds, clients, packaging, browser, cpprestsdk, toolchains, tsan, asan-rest, fuzz, unused-using]
     container:
       image: golang:1.26-bookworm # Debian 12 with Go and git; .ci/run installs the rest
       # Tests need orphaned processes to be reaped. The sanitizers need ptrace and personality.

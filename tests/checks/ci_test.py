@@ -16,7 +16,7 @@ cmake_minimum_required(VERSION 3.25)
 project(miniature NONE)
 enable_testing()
 include(cmake/tests.cmake)
-foreach(label unit sim fuzz sdk_process threads threads_cluster transport stress clients packaging browser tooling)
+foreach(label unit sim fuzz sdk_process threads threads_cluster transport stress clients packaging browser toolchains tooling)
   add_test(NAME ${label} COMMAND true)
   set_tests_properties(${label} PROPERTIES LABELS ${label})
 endforeach()
@@ -100,7 +100,7 @@ class CiTest(unittest.TestCase):
         result = self.run_ci(stages=("full",))
         self.assertEqual(result.returncode, 0, result.stdout)
         declared = subprocess.check_output(["ctest", "--test-dir", self.root / "build", "-N"], text=True)
-        suites = ("stress", "clients", "packaging", "browser", "tooling")
+        suites = ("stress", "clients", "packaging", "browser", "toolchains", "tooling")
         self.assertCountEqual([test for step in ("tests", *suites) for test in self.ran(step)],
                               re.findall(r"Test +#\d+: (\w+)", declared))
         for suite in suites:

@@ -1,0 +1,52 @@
+#!/bin/sh
+# The SDK with Ubuntu 22.04's compiler, CMake and libraries: installed, and inside a project that provides its dependencies.
+# shellcheck source=tests/toolchains/common.sh
+. "$(dirname "$0")/common.sh"
+export CC="$prefix/bin/x86_64-conda-linux-gnu-gcc" CXX="$prefix/bin/x86_64-conda-linux-gnu-g++"
+# The optional components would find the machine's libraries, which this compiler cannot use.
+set -- "-DCMAKE_PREFIX_PATH=$prefix;$work/installed" -DCMAKE_FIND_USE_CMAKE_SYSTEM_PATH=OFF
+
+rm -rf "$work/installed" "$work/provided"
+configure sdk "$top" -DCONCLAVE_SDK_ONLY=ON "$@"
+build sdk
+"$cmake" --install "$work/sdk" --prefix "$work/installed" >/dev/null
+check_private_symbols "$work/installed"
+configure application "$here/application" "$@"
+build application
+run_samples application
+
+# The parent project's own copies, with Boost in several include directories as in Boost's CMake build.
+for library in all asio beast config mpl preprocessor; do mkdir -p "$work/provided/$library/boost"; done
+cp -a "$prefix/include/boost" "$work/provided/all"
+cp -al "$work/provided/all" "$work/provided/rest"
+for library in asio beast config mpl preprocessor; do
+  mv "$work/provided/rest/boost/$library" "$work/provided/$library/boost"
+done
+mkdir "$work/provided/expected"
+cp -a "$prefix/include/tl" "$work/provided/expected"
+
+check_headers() {  # NAME DIRECTORY...: the compiler read the parent's copies, and no others
+  ninja -C "$work/$1" -t deps >"$work/headers"
+  shift
+  for directory; do
+    grep -q "provided/$directory/" "$work/headers" || { echo "nothing was read from provided/$directory"; exit 1; }
+  done
+  if grep -m 5 -E '/include/(boost|tl)/' "$work/headers"; then echo "these are not the parent's headers"; exit 1; fi
+}
+set -- "$@" "-DPROVIDED=$work/provided" -DCMAKE_DISABLE_FIND_PACKAGE_Boost=ON
+
+configure installed-with-targets "$here/application" "$@"
+build installed-with-targets
+check_headers installed-with-targets expected/tl
+
+configure parent "$here/application" -DSUBPROJECT=ON -DBOOST_LAYOUT=libraries "$@"
+build parent
+check_headers parent expected/tl asio/boost beast/boost rest/boost
+check_private_symbols "$work/parent"
+run_samples parent
+
+for target in Boost::headers Boost::boost; do
+  configure "parent-${target#*::}" "$here/application" -DSUBPROJECT=ON "-DBOOST_LAYOUT=$target" "$@"
+  build "parent-${target#*::}" conclave_transport
+  check_headers "parent-${target#*::}" all/boost
+done
