@@ -47,7 +47,7 @@ conclave_sdk_sources(conclave_sdk views watch keeper discovery informer)
 conclave_sdk_sources(conclave_sdk config config)
 conclave_sdk_sources(conclave_sdk age age)
 target_link_libraries(conclave_sdk PUBLIC Threads::Threads
-  PRIVATE OpenSSL::SSL OpenSSL::Crypto $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+  PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> OpenSSL::SSL OpenSSL::Crypto)
 if(CMAKE_CXX_COMPILER_ID MATCHES Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 15)
   # It cannot compile coroutines with this check of UBSan (LLVM issue 49689).
   target_compile_options(conclave_sdk PRIVATE -fno-sanitize=function)
@@ -68,6 +68,8 @@ function(conclave_sdk_headers target)
     $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
   if(TARGET tl::expected)
     target_link_libraries(${target} PUBLIC $<BUILD_INTERFACE:tl::expected>)
+    # Before OpenSSL's include directory, which may have another version of it.
+    target_include_directories(${target} SYSTEM PRIVATE $<TARGET_PROPERTY:tl::expected,INTERFACE_INCLUDE_DIRECTORIES>)
   else()
     target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${CONCLAVE_EXPECTED_INCLUDE_DIR}>)
   endif()
