@@ -8,14 +8,14 @@ endif()
 
 find_package(Threads REQUIRED)
 # A parent project may provide each of these as a target, and also Boost (private_boost.cmake).
-if(NOT TARGET OpenSSL::SSL)
+if(NOT TARGET OpenSSL::SSL OR NOT TARGET OpenSSL::Crypto)
   find_package(OpenSSL REQUIRED)
 endif()
 if(NOT TARGET nlohmann_json::nlohmann_json)
   find_package(nlohmann_json 3.10 REQUIRED)
 endif()
 if(NOT TARGET tl::expected)
-  find_path(CONCLAVE_EXPECTED_INCLUDE_DIR tl/expected.hpp REQUIRED DOC "Headers of tl::expected (Debian: libexpected-dev)")
+  find_path(CONCLAVE_EXPECTED_INCLUDE_DIR tl/expected.hpp REQUIRED NO_CACHE)  # Debian: libexpected-dev
 endif()
 
 # Adds directories of src/ to a target. In a unity build they form one translation unit.
@@ -66,7 +66,7 @@ function(conclave_sdk_headers target)
   target_compile_features(${target} PUBLIC cxx_std_20)
   target_include_directories(${target} PUBLIC
     $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-  if(TARGET tl::expected)
+  if(NOT CONCLAVE_EXPECTED_INCLUDE_DIR)
     target_link_libraries(${target} PUBLIC $<BUILD_INTERFACE:tl::expected>)
     # Before OpenSSL's include directory, which may have another version of it.
     target_include_directories(${target} SYSTEM PRIVATE $<TARGET_PROPERTY:tl::expected,INTERFACE_INCLUDE_DIRECTORIES>)

@@ -4,24 +4,11 @@
 add_library(conclave_boost INTERFACE)
 
 # A parent project may provide Boost. Boost's own CMake build has a target and an include directory for each library.
-set(provided "")
-foreach(target Boost::beast Boost::asio Boost::headers Boost::boost)
-  if(TARGET ${target})
-    list(APPEND provided ${target})
-  endif()
-endforeach()
-if(NOT provided)
+if(NOT TARGET Boost::beast AND NOT TARGET Boost::headers AND NOT TARGET Boost::boost)
   find_package(Boost 1.74 CONFIG REQUIRED)
-  set(provided Boost::headers)
 endif()
-# Only the headers are used, so Boost's compiled libraries are neither built nor linked.
-foreach(target ${provided})
-  target_include_directories(conclave_boost SYSTEM INTERFACE $<TARGET_PROPERTY:${target},INTERFACE_INCLUDE_DIRECTORIES>)
-  target_compile_definitions(conclave_boost INTERFACE $<TARGET_PROPERTY:${target},INTERFACE_COMPILE_DEFINITIONS>)
-endforeach()
-# With Clang, Boost 1.74 would use std::result_of, which libc++ does not have in C++20.
-target_compile_definitions(conclave_boost INTERFACE BOOST_ASIO_HAS_STD_INVOKE_RESULT=1)
 if(NOT CONCLAVE_TRANSPORT STREQUAL beast)
+  target_link_libraries(conclave_boost INTERFACE $<TARGET_NAME_IF_EXISTS:Boost::headers> $<TARGET_NAME_IF_EXISTS:Boost::boost>)
   return()
 endif()
 
@@ -35,6 +22,9 @@ endforeach()
 foreach(name ${names})
   target_compile_definitions(conclave_boost INTERFACE ${name}=conclave_${name})
 endforeach()
+
+# With Clang, Boost 1.74 would use std::result_of, which libc++ does not have in C++20.
+target_compile_definitions(conclave_boost INTERFACE BOOST_ASIO_HAS_STD_INVOKE_RESULT=1)
 
 # A parent project's definitions also reach its subdirectories. These would remove Asio's locks, or leave functions for
 # the application to define, which it does in the ordinary namespace.
@@ -68,12 +58,22 @@ function(conclave_boost_roots result)
   set(${result} ${roots} PARENT_SCOPE)
 endfunction()
 
-# Boost includes some headers through macros, where the preprocessor also renames the directory in <boost/...>.
-conclave_boost_roots(roots ${provided})
-if(NOT roots)  # a target need not name the compiler's default directories
-  find_path(conclave_boost_root boost/version.hpp REQUIRED NO_CACHE)
-  set(roots ${conclave_boost_root})
+# Only the headers are used, so Boost's compiled libraries are neither built nor linked.
+conclave_boost_roots(roots Boost::beast Boost::headers Boost::boost)
+find_path(conclave_beast_root boost/beast/version.hpp PATHS ${roots} NO_DEFAULT_PATH NO_CMAKE_FIND_ROOT_PATH NO_CACHE)
+if(NOT conclave_beast_root)
+  # The targets name no directory, or a Boost without Beast. Two versions must not be mixed.
+  unset(conclave_beast_root)
+  find_path(conclave_beast_root boost/beast/version.hpp NO_CACHE)
+  set(roots ${conclave_beast_root})
 endif()
+if(NOT conclave_beast_root)
+  message(FATAL_ERROR "Conclave needs Boost.Beast. Add beast to BOOST_INCLUDE_LIBRARIES, or install Boost (Debian: libboost-dev).")
+endif()
+message(STATUS "Conclave uses Boost.Beast from ${conclave_beast_root}")
+target_include_directories(conclave_boost SYSTEM INTERFACE ${roots})
+
+# Boost includes some headers through macros, where the preprocessor also renames the directory in <boost/...>.
 foreach(root ${roots})
   list(FIND roots ${root} index)
   set(alias ${CMAKE_CURRENT_BINARY_DIR}/private_boost/${index})

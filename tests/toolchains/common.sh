@@ -31,5 +31,5 @@ run_samples() {  # NAME [SERVER_PROGRAM]: runs the programs of application/, bui
 }
 
 check_private_symbols() {  # DIRECTORY
-  find "$1" -name 'libconclave*.a' -exec python3 "$top/tests/package/private_symbols.py" {} +
+  find "$1" -name 'libconclave*.a' -print0 | xargs -0 python3 "$top/tests/package/private_symbols.py"
 }

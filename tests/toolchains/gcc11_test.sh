@@ -26,7 +26,7 @@ mkdir "$work/provided/expected"
 cp -a "$prefix/include/tl" "$work/provided/expected"
 
 check_headers() {  # NAME DIRECTORY...: the compiler read the parent's copies, and no others
-  ninja -C "$work/$1" -t deps >"$work/headers"
+  (cd "$work/$1" && ninja -t deps | sed -n 's/^    //p' | sort -u | xargs -d '\n' realpath) >"$work/headers"
   shift
   for directory; do
     grep -q "provided/$directory/" "$work/headers" || { echo "nothing was read from provided/$directory"; exit 1; }
@@ -39,7 +39,7 @@ configure installed-with-targets "$here/application" "$@"
 build installed-with-targets
 check_headers installed-with-targets expected/tl
 
-configure parent "$here/application" -DSUBPROJECT=ON -DBOOST_LAYOUT=libraries "$@"
+configure parent "$here/application" -DSUBPROJECT=ON -DBOOST_LAYOUT=libraries -DCMAKE_UNITY_BUILD=OFF "$@"
 build parent
 check_headers parent expected/tl asio/boost beast/boost rest/boost
 check_private_symbols "$work/parent"
@@ -50,3 +50,10 @@ for target in Boost::headers Boost::boost; do
   build "parent-${target#*::}" conclave_transport
   check_headers "parent-${target#*::}" all/boost
 done
+
+# A Boost without Beast is not used, not even in part.
+configure parent-without-beast "$here/application" -DSUBPROJECT=ON -DBOOST_LAYOUT=without-beast "$@"
+build parent-without-beast conclave_transport
+ninja -C "$work/parent-without-beast" -t deps >"$work/headers"
+grep -q 'programs/include/boost/beast/' "$work/headers"
+if grep -m 5 'provided/.*/boost/' "$work/headers"; then echo "two copies of Boost were mixed"; exit 1; fi

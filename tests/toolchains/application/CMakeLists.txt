@@ -1,7 +1,7 @@
 # An application with strict warnings, made of samples. They link the static, the shared and the C library.
 #   SUBPROJECT    takes the SDK from this tree instead of an installation
 #   PROVIDED      the directory with the application's own tl::expected and Boost, which it declares as targets
-#   BOOST_LAYOUT  "libraries" for one target per library, or the name of a single target
+#   BOOST_LAYOUT  "libraries" for one target per library, "without-beast" for only some, or the name of a single target
 cmake_minimum_required(VERSION 3.22)
 project(application C CXX)
 set(top ${PROJECT_SOURCE_DIR}/../../..)
@@ -25,6 +25,9 @@ if(BOOST_LAYOUT STREQUAL libraries)
   provide(Boost::mpl mpl Boost::preprocessor Boost::rest)
   provide(Boost::preprocessor preprocessor)
   provide(Boost::config config)
+elseif(BOOST_LAYOUT STREQUAL without-beast)
+  provide(Boost::asio asio)
+  provide(Boost::headers mpl)
 elseif(BOOST_LAYOUT)
   provide(${BOOST_LAYOUT} all)
 endif()
@@ -34,6 +37,7 @@ if(SUBPROJECT)
 else()
   find_package(conclave REQUIRED)
   find_package(conclave_c REQUIRED)
+  add_subdirectory(module)
 endif()
 
 add_subdirectory(${top}/samples/cxx17_program cxx17_program)
