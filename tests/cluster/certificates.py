@@ -16,6 +16,14 @@ def openssl(*arguments: str) -> None:
     assert done.returncode == 0, done.stderr
 
 
+def expired_validity() -> list[str]:
+    """Options of `openssl x509`. Versions that take dates refuse a negative number of days."""
+    usage = subprocess.run(["openssl", "x509", "-help"], capture_output=True, text=True, timeout=60, check=True)
+    if "-not_after" in usage.stdout + usage.stderr:
+        return ["-not_before", "20200101000000Z", "-not_after", "20210101000000Z"]
+    return ["-days", "-1"]
+
+
 class Authority:
     def __init__(self, directory: str) -> None:
         self.directory = Path(directory)

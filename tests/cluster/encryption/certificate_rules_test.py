@@ -9,7 +9,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from certificates import Identity, openssl
+from certificates import Identity, expired_validity, openssl
+from cluster import eventually
 from ports import reserve_port
 from server import Server
 
@@ -31,14 +32,15 @@ class Rules(unittest.TestCase):
     def bundle(self, identities):
         return self.file("".join(Path(identity.cert).read_text() for identity in identities))
 
-    def issue(self, name, issuer, *extensions, key=None, days=1, digest="-sha256"):
+    def issue(self, name, issuer, *extensions, key=None, expired=False, digest="-sha256"):
         """Self-signed without an issuer. It has no key identifiers unless `extensions` names them."""
         made, request = Identity(self.file(), key or self.file()), self.file()
         if not key:
             openssl("ecparam", "-genkey", "-name", "prime256v1", "-noout", "-out", made.key)
         openssl("req", "-new", "-key", made.key, "-subj", f"/CN={name}", "-out", request)
         settings = self.file("\n".join(["subjectKeyIdentifier=none", "authorityKeyIdentifier=none", *extensions]))
-        openssl("x509", "-req", "-in", request, "-days", str(days), digest, "-extfile", settings, "-out", made.cert,
+        validity = expired_validity() if expired else ["-days", "1"]
+        openssl("x509", "-req", "-in", request, *validity, digest, "-extfile", settings, "-out", made.cert,
                 *(["-CA", issuer.cert, "-CAkey", issuer.key] if issuer else ["-signkey", made.key]))
         return made
 
@@ -52,7 +54,9 @@ class Rules(unittest.TestCase):
                         "--heartbeat-interval=10", "--election-timeout=100", "--cert-file", identity.cert,
                         "--key-file", identity.key, *flags]
         self.addCleanup(server.__exit__)
-        server.start()
+        # The JSON gateway of etcd 3.5 may connect to the TLS port, which refuses it, so a read does not show readiness.
+        server.start(wait=False)
+        eventually(server.is_healthy, 30, f"{program} is healthy")
         return port
 
     def expect_client(self, accepted, identity, ca_file, *flags):
@@ -105,7 +109,7 @@ class Rules(unittest.TestCase):
         self.expect(False, self.leaf(issuer=second))
 
     def test_a_ca_may_be_renewed_with_its_key(self):
-        expired = self.issue("ca", None, CA, key=self.ca.key, days=-1)
+        expired = self.issue("ca", None, CA, key=self.ca.key, expired=True)
         leaf = self.leaf("authorityKeyIdentifier=issuer:always", issuer=expired)
         self.expect(True, leaf, trusted=[expired, self.ca])
         self.expect(False, leaf, trusted=[expired])
@@ -113,7 +117,7 @@ class Rules(unittest.TestCase):
     def test_a_leaf_may_have_the_name_of_its_ca(self):
         self.expect(True, self.leaf(name="ca"))
         self.expect(False, self.issue("ca", None, LOOPBACK))
-        self.expect(False, self.leaf(name="ca", days=-1))
+        self.expect(False, self.leaf(name="ca", expired=True))
         no_ca = self.leaf("basicConstraints=CA:FALSE")
         self.expect(False, self.leaf(issuer=no_ca), trusted=[no_ca])
 

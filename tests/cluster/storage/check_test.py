@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from certificates import Authority, openssl
+from certificates import Authority, expired_validity, openssl
 from server import Server
 
 
@@ -75,7 +75,7 @@ class Check(unittest.TestCase):
                                               "-addext", f"subjectAltName={names}", "-addext", f"extendedKeyUsage={usage}")
             self.assertIn(cause, self.check(1, "--peer-cert-file", cert, "--peer-key-file", key))
         self.assertIn("not valid for the advertised", self.check(0, "--advertise-client-urls=https://a.test:1"))
-        openssl("x509", "-in", cert, "-signkey", key, "-days", "-1", "-out", cert + ".old")
+        openssl("x509", "-in", cert, "-signkey", key, *expired_validity(), "-out", cert + ".old")
         self.assertIn("has expired", self.check(1, "--cert-file", cert + ".old", "--key-file", key))
 
 
