@@ -2,9 +2,9 @@
 import sys
 import unittest
 
+from availability.snapshot_clients_test import truncate_logs
 from cluster import Cluster, eventually
 from ports import reserve_port
-from snapshot_clients_test import truncate_logs
 
 WAIT = 20
 
