@@ -96,7 +96,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: "conclave"}
       containers:
         - name: conclave
-          image: "conclave:0.5.0"
+          image: "conclave:0.6.0"
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -214,7 +214,7 @@ spec:
         seccompProfile: {"type":"RuntimeDefault"}
       containers:
         - name: setup
-          image: "conclave:0.5.0"
+          image: "conclave:0.6.0"
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -9,6 +9,6 @@ namespace config {
 inline constexpr std::string_view kEtcdVersion = "3.6.14";    // /version etcdserver, Status.version, --version
 inline constexpr std::string_view kClusterVersion = "3.6.0";  // /version etcdcluster
 inline constexpr std::string_view kProgramName = "conclave";
-inline constexpr std::string_view kProgramVersion = "0.5.0";  // as in CMakeLists.txt; a test compares them
+inline constexpr std::string_view kProgramVersion = "0.6.0";  // as in CMakeLists.txt; a test compares them
 
 }  // namespace config
