@@ -45,8 +45,8 @@ uint16_t Roster::format_of(uint64_t id) const {
   return found == formats_.end() ? 0 : found->second;
 }
 
-Timing::Timing(Milliseconds election_timeout) {
-  const Milliseconds base = std::max(election_timeout, kElectionTimeoutMin);
+Timing::Timing(const Options& options) : now(options.now) {
+  const Milliseconds base = std::max(options.election_timeout, kElectionTimeoutMin);
   tick = std::clamp(base / 8, Milliseconds(5), Milliseconds(250));
   dial = std::clamp(base, Milliseconds(500), Milliseconds(5000));
   control_ping = base / 4;
@@ -57,7 +57,7 @@ Timing::Timing(Milliseconds election_timeout) {
 
 Core::Core(Options the_options, metrics::Registry& metrics)
     : options(std::move(the_options)),
-      timing(options.election_timeout),
+      timing(options),
       meters(metrics, options.member_id),
       jitter(static_cast<std::minstd_rand::result_type>(
           options.member_id ^ static_cast<uint64_t>(SteadyClock::now().time_since_epoch().count()))) {}

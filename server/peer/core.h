@@ -47,7 +47,8 @@ class Roster {
 
 // All follow from the election timeout, which counts as kElectionTimeoutMin at least.
 struct Timing {
-  explicit Timing(Milliseconds election_timeout);
+  explicit Timing(const Options& options);
+  std::function<TimePoint()> now;
   Milliseconds tick;          // how often deadlines are looked at
   Milliseconds dial;          // for one address, from connecting to the answer to the hello
   Milliseconds control_ping;  // a control connection is asked for a sign of life so often,

@@ -17,11 +17,11 @@ TEST(Roster, RemovedGoesBeforePeer) {
 
 TEST(Timing, NoticesADeadPeerWithinAboutAnElectionTimeout) {
   for (const Milliseconds election : {kElectionTimeoutMin, Milliseconds(1000), Milliseconds(10'000)}) {
-    const Timing timing(election);
+    const Timing timing({.election_timeout = election});
     EXPECT_LE(timing.control_dead + timing.tick, election + election / 2);
     EXPECT_LT(timing.control_ping + timing.tick, timing.control_dead) << "a ping and its pong fit in";
   }
-  EXPECT_EQ(Timing(Milliseconds(10)).control_dead, kElectionTimeoutMin);
+  EXPECT_EQ(Timing({.election_timeout = Milliseconds(10)}).control_dead, kElectionTimeoutMin);
 }
 
 }  // namespace

@@ -67,8 +67,8 @@ class IdleWireTest : public DirectWriterTest, protected Wire::Owner {
  protected:
   void SetUp() override {
     Stream::Protocol::socket socket(io_, Stream::Protocol(AF_UNIX, 0), descriptor_);
-    wire_ = std::make_shared<Wire>(Timing(Milliseconds(1000)), std::make_shared<Stream>(std::move(socket)),
-                                   Lane::kAppend, static_cast<Wire::Owner&>(*this));
+    wire_ = std::make_shared<Wire>(Timing(Options()), std::make_shared<Stream>(std::move(socket)), Lane::kAppend,
+                                   static_cast<Wire::Owner&>(*this));
     wire_->write();
   }
   bool take(std::vector<Bytes>& /*frames*/) override { return false; }

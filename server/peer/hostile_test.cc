@@ -172,66 +172,67 @@ TEST(Hostile, QueueIsBoundedByFramesToo) {
   EXPECT_GE(taken, 8 - 1);
 }
 
-// A cable is pulled: nothing comes back, not even the end of the connection.
-TEST(Hostile, HalfOpenPeerIsNoticedInAboutAnElectionTimeout) {
-  const auto quick = [](Options& options) { options.election_timeout = milliseconds(300); };
-  Node a(1, quick);
-  Node b(2, quick);
-  Proxy proxy(b.url());
-  b.know({{.id = 1}});  // without a URL, b opens no reverse connection
-  a.know({{.id = 2, .urls = {proxy.url()}}});
-  for (const Lane lane : kAllLanes) ASSERT_TRUE(a.deliver(2, lane, "begin"));
-  ASSERT_TRUE(eventually([&] { return b.got().count(1, Lane::kControl) == 1; }));
-  proxy.freeze();
-  const auto begin = std::chrono::steady_clock::now();
-  EXPECT_TRUE(eventually([&] { return a.got().unreachable(2) >= Network::kLanes; }));
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, milliseconds(3000));  // 375 ms when nobody else wants the machine
-  for (const Lane lane : kAllLanes) EXPECT_FALSE(a.network().send(2, lane, "into the void"));
-  proxy.thaw();
-  for (const Lane lane : kAllLanes) {
-    EXPECT_TRUE(a.deliver(2, lane, "again"));
-    EXPECT_TRUE(eventually([&] { return b.got().count(1, lane) == 2; }));
+// Member 1 runs on a manual clock, and reaches member 2 through a proxy.
+class HalfOpen : public testing::Test {
+ protected:
+  static constexpr milliseconds kTimeout = ManualClock::kElectionTimeout;
+  static constexpr milliseconds kStep = kTimeout / 2;  // a longer step counts as a pause of the member itself
+
+  void SetUp() override {
+    b_.know({{.id = 1}});  // without a URL, b opens no reverse connection
+    a_.know({{.id = 2, .urls = {proxy_.url()}}});
+    expect_delivery(1);
   }
+  void expect_delivery(size_t total) {
+    for (const Lane lane : kAllLanes) {
+      EXPECT_TRUE(a_.deliver(2, lane, "frame"));
+      EXPECT_TRUE(eventually([&] { return b_.got().count(1, lane) == total; }));
+    }
+  }
+  bool has_round_trips(int count) const {
+    return a_.has_metric(R"(etcd_network_peer_round_trip_time_seconds_count{To="2"} )" + std::to_string(count) + "\n");
+  }
+
+  ManualClock clock_;
+  Node a_{1, clock_.options()};
+  Node b_{2};
+  Proxy proxy_{b_.url()};
+};
+
+// A cable is pulled: nothing comes back, not even the end of the connection.
+TEST_F(HalfOpen, PeerIsNoticedAfterAnElectionTimeout) {
+  proxy_.freeze();
+  for (milliseconds passed{0}; passed < kTimeout; passed += kStep) clock_.advance(kStep);
+  EXPECT_EQ(a_.got().unreachable(2), 0);
+  clock_.jump(milliseconds(1));
+  EXPECT_TRUE(eventually([&] { return a_.got().unreachable(2) >= Network::kLanes; }));
+  for (const Lane lane : kAllLanes) EXPECT_FALSE(a_.network().send(2, lane, "into the void"));
+  proxy_.thaw();
+  expect_delivery(2);
 }
 
 // As a process that was stopped: it finds everybody silent, because it did not listen.
-TEST(Hostile, StandingStillIsNotTakenForTheSilenceOfOthers) {
-  static constexpr milliseconds kTimeout{300};
-  Node a(1, [](Options& options) { options.election_timeout = kTimeout; });
-  Node b(2, [](Options& options) { options.election_timeout = milliseconds(20'000); });
-  a.got().hook = [] { std::this_thread::sleep_for(3 * kTimeout); };
-  a.know({b.as_peer()});
-  b.know({a.as_peer()});
-  const auto round_trips = [&] {
-    const std::string name = R"(etcd_network_peer_round_trip_time_seconds_count{To="2"} )";
-    const std::string all = a.metrics();
-    const size_t at = all.find(name);
-    return at == std::string::npos ? 0 : std::stoi(all.substr(at + name.size()));
-  };
-  ASSERT_TRUE(a.deliver(2, Lane::kControl, "x"));
-  for (int i = 0; i < 3; ++i) {
-    const int before = round_trips();
-    ASSERT_TRUE(eventually([&] { return round_trips() > before; }));
-    ASSERT_TRUE(b.deliver(1, Lane::kAppend, "stand still"));
-    ASSERT_TRUE(eventually([&] { return a.got().count(2, Lane::kAppend) == static_cast<size_t>(i + 1); }));
+TEST_F(HalfOpen, StandingStillIsNotTakenForTheSilenceOfOthers) {
+  for (int pauses = 1; pauses <= 3; ++pauses) {
+    clock_.jump(4 * kTimeout);
+    ASSERT_TRUE(eventually([&] { return has_round_trips(pauses); }));
   }
-  const int before = round_trips();
-  ASSERT_TRUE(eventually([&] { return round_trips() > before; }));
-  EXPECT_EQ(a.got().unreachable(2), 0);
+  EXPECT_EQ(a_.got().unreachable(2), 0);
 }
 
 // The control connection lives on; the dead one is found by its own pings.
-TEST(Hostile, HalfOpenLaneIsNoticedToo) {
-  Node a(1, [](Options& options) { options.election_timeout = milliseconds(200); });
-  Node b(2);
-  Proxy proxy(b.url());
-  b.know({{.id = 1}});  // without a URL, b opens no reverse connection
-  a.know({{.id = 2, .urls = {proxy.url()}}});
-  for (const Lane lane : kAllLanes) ASSERT_TRUE(a.deliver(2, lane, "begin"));
-  proxy.freeze({Lane::kSnapshot});
-  EXPECT_TRUE(eventually([&] { return a.got().unreachable(2) > 0; }));
-  EXPECT_FALSE(a.network().send(2, Lane::kSnapshot, "x"));
-  EXPECT_TRUE(a.network().send(2, Lane::kControl, "x"));
+TEST_F(HalfOpen, LaneIsNoticedToo) {
+  proxy_.freeze({Lane::kSnapshot});
+  int steps = 0;
+  while (a_.got().unreachable(2) == 0) {
+    // One timeout until the ping, whose TCP acknowledgement is the last sign of life, and three of silence.
+    ASSERT_LE(steps++ * kStep, 5 * kTimeout);
+    clock_.advance(kStep);
+    ASSERT_TRUE(eventually([&] { return has_round_trips(steps); }));
+  }
+  EXPECT_GT(steps * kStep, 3 * kTimeout);
+  EXPECT_FALSE(a_.network().send(2, Lane::kSnapshot, "x"));
+  EXPECT_TRUE(a_.network().send(2, Lane::kControl, "x"));
 }
 
 }  // namespace

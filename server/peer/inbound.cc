@@ -17,7 +17,7 @@ Inbound::Inbound(Core& core, Door& door, std::shared_ptr<Stream> stream)
       door_(door),
       stream_(std::move(stream)),
       remote_(stream_->remote_text()),
-      since_(SteadyClock::now()) {}
+      since_(core.timing.now()) {}
 
 template <class Next>
 auto Inbound::step(Next next) {
@@ -150,7 +150,7 @@ void Inbound::judge() {
   if (answer.verdict == Verdict::kAccepted && hello_.kind == Hello::Kind::kReverse) return pass_to_link();
   if (answer.verdict == Verdict::kAccepted) {
     phase_ = Phase::kFrames;
-    since_ = SteadyClock::now();
+    since_ = core_.timing.now();
     request_reverse_after_ = since_ + core_.timing.tick;
     meters_ = &core_.meters.of(peer());
     parser_.emplace(lane(), core_.limits(lane()).frame_bytes_max);
@@ -205,7 +205,7 @@ Answer Inbound::judge(const Hello& hello) const {
 // connections stay open, so their pings alternate.
 void Inbound::check_for_duplicate() {
   if (lane() != Network::Lane::kControl) return;
-  const TimePoint now = SteadyClock::now();
+  const TimePoint now = core_.timing.now();
   const auto other = core_.duplicates.note(hello_, remote_, now);
   if (!other) return;
   meters_->duplicates.add();
@@ -218,7 +218,7 @@ void Inbound::check_for_duplicate() {
 // The answer may come on another thread, and when this connection or the network is gone.
 void Inbound::describe_cluster() {
   phase_ = Phase::kAsked;
-  since_ = SteadyClock::now();
+  since_ = core_.timing.now();
   const auto question = hello_.kind == Hello::Kind::kAsk ? Network::Question::kMembers : Network::Question::kLocalView;
   core_.receiver->describe_cluster(question, [&io = core_.io, weak = weak_from_this()](Bytes description) {
     asio::post(io, [weak, description = std::move(description)]() mutable {
@@ -241,7 +241,7 @@ void Inbound::say(Bytes words, bool and_close) {
   writing_ = true;
   if (and_close) {
     phase_ = Phase::kGoodbye;
-    since_ = SteadyClock::now();
+    since_ = core_.timing.now();
     in_.resize(kHelloBodyBytesMax);
   }
   stream_->write_all(asio::buffer(out_), step([and_close](Inbound& self, const ErrorCode& error, size_t) {
@@ -269,7 +269,7 @@ void Inbound::read_frames() {
                        if (error == asio::error::eof && !self.parser_->inside()) return self.close();
                        if (error) return self.broken(self.stream_->describe(error));
                        if (self.close_if_rejected()) return;
-                       self.since_ = SteadyClock::now();
+                       self.since_ = self.core_.timing.now();
                        const auto fed = self.parser_->feed(as_bytes({self.in_.data(), bytes}), self);
                        if (!fed) return self.broken(fed.error().message);
                        self.read_frames();
@@ -350,7 +350,7 @@ void Inbound::tick(TimePoint now) {
 
 void Inbound::drop(const std::string& why) {
   // The key leaves out quoted names, which the remote side chooses.
-  if (core_.log_limit.due(SteadyClock::now(), "stranger " + why.substr(0, why.find('"')))) {
+  if (core_.log_limit.due(core_.timing.now(), "stranger " + why.substr(0, why.find('"')))) {
     log_warn("dropped a connection to the peer port", {{"from", remote_}, {"reason", why}});
   }
   close();

@@ -177,7 +177,7 @@ bool Link::is_accepted(Result<Dialed>& result) {
 void Link::start_wire(Dialed dialed) {
   format_ = dialed.answer.format;
   core_.roster.note_format(peer_, format_);
-  up_since_ = SteadyClock::now();
+  up_since_ = core_.timing.now();
   wire_ = std::make_shared<Wire>(core_.timing, std::move(dialed.stream), lane_, static_cast<Wire::Owner&>(*this));
   wire_->start();
   MutexLock lock(mutex_);
@@ -213,7 +213,7 @@ void Link::on_broken(const std::string& why, bool silent) {
   wire_.reset();
   cancel_dial();
   if (lost > 0) meters_.sent_failures.add(static_cast<double>(lost));
-  if (SteadyClock::now() - up_since_ >= kBackOffForgotten) failures_ = 0;
+  if (core_.timing.now() - up_since_ >= kBackOffForgotten) failures_ = 0;
   const bool control = lane_ == Network::Lane::kControl;
   if (control) {
     meters_.active.set(0);

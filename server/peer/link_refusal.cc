@@ -7,7 +7,7 @@ namespace peer {
 
 bool Link::log_due(const std::string& what) {
   // All lanes share one message.
-  return core_.log_limit.due(SteadyClock::now(), what + " " + hex_text(peer_));
+  return core_.log_limit.due(core_.timing.now(), what + " " + hex_text(peer_));
 }
 
 void Link::failed(const Error& error) {
@@ -20,7 +20,7 @@ void Link::failed(const Error& error) {
 void Link::refused(const Answer& answer) {
   const std::string peer = hex_text(peer_);
   const std::string own = hex_text(core_.options.member_id);
-  const TimePoint now = SteadyClock::now();
+  const TimePoint now = core_.timing.now();
   switch (answer.verdict) {
     case Verdict::kAccepted:
       return;

@@ -23,7 +23,7 @@ void Link::renewed(Result<Dialed> result) {
   dial_.reset();
   if (!is_accepted(result)) {
     ++next_url_;
-    renew_after_ = SteadyClock::now() + kBackOffMax;
+    renew_after_ = core_.timing.now() + kBackOffMax;
     return close_if_rejected();
   }
   replacement_ = std::move(*result);

@@ -56,7 +56,7 @@ class TcpNetwork final : public Network {
     }
     core_.receiver = &receiver;
     door_.open(listener_->release());
-    last_tick_ = SteadyClock::now();
+    last_tick_ = core_.timing.now();
     arm_tick();
     thread_ = std::thread([this] {
       begin_thread("peer");
@@ -199,7 +199,7 @@ class TcpNetwork final : public Network {
     tick_timer_.expires_after(core_.timing.tick);
     tick_timer_.async_wait([this](const boost::system::error_code& error) {
       if (error || closed_) return;
-      tick(SteadyClock::now());
+      tick(core_.timing.now());
       arm_tick();
     });
   }

@@ -76,6 +76,8 @@ struct Options {
   std::function<void(int socket, std::unique_ptr<http::TlsSession> tls)> take_http = nullptr;
   std::shared_ptr<http::Tls> tls = nullptr;  // required for https:// and unixs:// URLs, own and of peers
   bool check_peer_address = true;            // against the verified certificate of an incoming connection
+  // The clock of pings, and of the timeouts above. Called on the network's thread, and by start().
+  std::function<std::chrono::steady_clock::time_point()> now = [] { return std::chrono::steady_clock::now(); };
 };
 
 // `metrics` outlives the network.

@@ -205,7 +205,8 @@ TEST(Network, AsksForTheCluster) {
 }
 
 TEST(Network, WhoIsAskedMayTakeItsTime) {
-  Node a(1, [](Options& options) { options.hello_timeout = std::chrono::milliseconds(500); });
+  ManualClock clock;
+  Node a(1, clock.options());
   std::thread elsewhere;
   a.got().describe = [&elsewhere](const auto& answer) { elsewhere = std::thread([answer] { answer("at last"); }); };
   const auto found = ask_cluster({a.url()});
@@ -213,7 +214,10 @@ TEST(Network, WhoIsAskedMayTakeItsTime) {
   ASSERT_TRUE(found) << found.error().message;
   EXPECT_EQ(*found, "at last");
   std::function<void(Bytes)> late;
-  a.got().describe = [&late](const auto& answer) { late = answer; };
+  a.got().describe = [&](const auto& answer) {
+    late = answer;
+    clock.jump(Options().hello_timeout);
+  };
   const auto nothing = ask_cluster({a.url()});
   ASSERT_FALSE(nothing);
   EXPECT_THAT(nothing.error().message, HasSubstr("no leader"));
@@ -233,7 +237,7 @@ TEST(Network, AskingNobodyTakesItsTimeAndSaysWhy) {
 }
 
 TEST(Network, CountsUnderEtcdsNames) {
-  Node a(1, [](Options& options) { options.election_timeout = std::chrono::milliseconds(200); });
+  Node a(1);
   Node b(0xab);
   a.know({b.as_peer()});
   b.know({a.as_peer()});

@@ -142,6 +142,26 @@ bool Node::deliver(uint64_t to, Lane lane, const Bytes& frame) {
   return eventually([&] { return network_->send(to, lane, frame); });
 }
 
+// --- ManualClock
+
+Node::Change ManualClock::options() {
+  return [this](Options& options) {
+    options.election_timeout = kElectionTimeout;
+    options.now = [this] {
+      ++readings_;
+      return now_.load();
+    };
+  };
+}
+
+void ManualClock::advance(std::chrono::milliseconds by) {
+  jump(by);
+  // Between two checks, each channel reads the clock for at most one ping and one pong. The last reading shows that
+  // the check has ended.
+  const size_t enough = readings_ + size_t{2} * Network::kLanes + 2;
+  EXPECT_TRUE(eventually([&] { return readings_ >= enough; }));
+}
+
 // --- Proxy
 
 struct Proxy::Pair {
@@ -238,6 +258,8 @@ void Proxy::run() {
         ++connections_;
       }
     }
+    MutexLock lock(mutex_);  // so that nothing passes after freeze() has returned
+    frozen = frozen_;
     for (const auto& pair : pairs_) {
       for (int direction = 0; direction < 2; ++direction) {
         if (!stuck(*pair)) pass(*pair, direction);
@@ -265,7 +287,7 @@ Bytes Stranger::hear(size_t bytes) {
   Bytes heard(bytes, '\0');
   size_t have = 0;
   while (have < bytes) {
-    const auto got = ::recv(socket_, heard.data() + have, bytes - have, 0);
+    const auto got = TEMP_FAILURE_RETRY(::recv(socket_, heard.data() + have, bytes - have, 0));
     if (got <= 0) break;
     have += static_cast<size_t>(got);
   }
@@ -274,7 +296,7 @@ Bytes Stranger::hear(size_t bytes) {
 }
 bool Stranger::closed() {
   char byte;
-  const auto got = ::recv(socket_, &byte, 1, 0);
+  const auto got = TEMP_FAILURE_RETRY(::recv(socket_, &byte, 1, 0));
   return got == 0 || (got < 0 && errno == ECONNRESET);
 }
 std::optional<Answer> Stranger::answer() {

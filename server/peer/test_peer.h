@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -96,6 +97,24 @@ class Node {
   std::unique_ptr<metrics::Registry> registry_;
   std::unique_ptr<Recorder> recorder_;
   std::unique_ptr<Network> network_;  // ends before what it uses
+};
+
+// The clock of one Node. Time passes only when the test says so. It must outlive the Node.
+class ManualClock {
+ public:
+  // Short, because the network samples its clock eight times per election timeout of real time.
+  static constexpr std::chrono::milliseconds kElectionTimeout{200};
+
+  // The argument for the Node's constructor.
+  Node::Change options();
+  // Moves the clock. Any thread.
+  void jump(std::chrono::milliseconds by) { now_ = now_.load() + by; }
+  // Moves the clock, and returns when the network has checked its deadlines against the new time.
+  void advance(std::chrono::milliseconds by);
+
+ private:
+  std::atomic<std::chrono::steady_clock::time_point> now_{std::chrono::steady_clock::now()};
+  std::atomic<size_t> readings_ = 0;
 };
 
 // Forwards connections to `target`, both ways. Knows the lane of each by its hello.

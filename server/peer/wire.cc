@@ -24,11 +24,12 @@ uint64_t token_of(TimePoint now) { return static_cast<uint64_t>(now.time_since_e
 Wire::Wire(const Timing& timing, std::shared_ptr<Stream> stream, Network::Lane lane, Owner& owner)
     : stream_(std::move(stream)),
       lane_(lane),
+      now_(timing.now),
       ping_period_(is_control(lane) ? timing.control_ping : timing.bulk_ping),
       dead_after_(is_control(lane) ? timing.control_dead : timing.bulk_dead),
       owner_(&owner),
       parser_(lane, 0),
-      last_ping_(SteadyClock::now()),
+      last_ping_(now_()),
       last_sign_(last_ping_) {
   stream_->set_options(dead_after_);
 }
@@ -62,7 +63,7 @@ bool Wire::fill() {
   if (ping_due_) {
     ping_due_ = false;
     pong_awaited_ = true;
-    last_ping_ = SteadyClock::now();
+    last_ping_ = now_();
     Bytes token;
     append_integer(token, token_of(last_ping_));
     append_header(heads_, FrameType::kPing, lane_, as_bytes(token));
@@ -119,7 +120,7 @@ void Wire::read() {
 }
 
 void Wire::on_pong(uint64_t token) {
-  const TimePoint now = SteadyClock::now();
+  const TimePoint now = now_();
   last_sign_ = now;
   const uint64_t current = token_of(now);
   if (token > current) return;  // none of ours

@@ -58,6 +58,7 @@ class Wire : public std::enable_shared_from_this<Wire>, private FrameParser::Sin
 
   const std::shared_ptr<Stream> stream_;
   const Network::Lane lane_;
+  const std::function<TimePoint()> now_;
   const Milliseconds ping_period_;
   const Milliseconds dead_after_;
   Owner* owner_;  // null: closed
