@@ -85,7 +85,7 @@ TEST_F(ServerLimitsTest, HugeHeads) {
 }
 
 TEST_F(ServerLimitsTest, SlowClientsAreCut) {
-  start({.limits = {.head_timeout = 500ms, .idle_timeout = 500ms, .body_progress_period = 500ms}});
+  listen({.limits = {.head_timeout = 500ms, .idle_timeout = 500ms, .body_progress_period = 500ms}});
   Client silent(url_);
   Client half(url_);
   half.send("GET /health HT");
@@ -93,11 +93,12 @@ TEST_F(ServerLimitsTest, SlowClientsAreCut) {
   body.send("POST /v3/kv/range HTTP/1.1\r\nHost: x\r\nContent-Length: 14\r\n\r\n{\"key");
   Client idle(url_);
   idle.get("/health");
-  EXPECT_EQ(idle.response()->status, 200);
   Client blocked(url_);
   blocked.post("/v3/kv/txn", "{}");
   Client watcher(url_);
   watcher.post("/v3/watch", R"({"create_request":{}})");
+  server_->start();  // no timeout runs before all clients have sent their bytes
+  EXPECT_EQ(idle.response()->status, 200);
   EXPECT_TRUE(watcher.head());
   EXPECT_TRUE(silent.closed());
   EXPECT_EQ(half.response()->status, 408);

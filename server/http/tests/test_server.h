@@ -16,12 +16,16 @@ namespace http::test {
 
 class ServerTest : public testing::Test {
  protected:
-  void start(ServerOptions options = {}, std::vector<std::string> urls = {"http://127.0.0.1:0"}) {
+  // Connections wait in the backlog until server_->start().
+  void listen(ServerOptions options = {}, std::vector<std::string> urls = {"http://127.0.0.1:0"}) {
     server_ = std::make_unique<Server>(service_.router, std::move(options));
     const Status listening = server_->listen(urls);
     ASSERT_TRUE(listening) << listening.error().message;
-    server_->start();
     url_ = server_->urls()[0];
+  }
+  void start(ServerOptions options = {}, std::vector<std::string> urls = {"http://127.0.0.1:0"}) {
+    ASSERT_NO_FATAL_FAILURE(listen(std::move(options), std::move(urls)));
+    server_->start();
   }
   Response ask(std::string_view raw) {
     Client client(url_);

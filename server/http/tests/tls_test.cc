@@ -56,7 +56,7 @@ class TlsClient {
     const timeval timeout{.tv_sec = 10, .tv_usec = 0};
     ::setsockopt(socket_.socket(), SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
     SSL_set_fd(ssl_, socket_.socket());
-    connected_ = SSL_connect(ssl_) == 1;
+    connected_ = uninterrupted([&] { return SSL_connect(ssl_); }) == 1;
   }
   ~TlsClient() {
     SSL_free(ssl_);
@@ -85,7 +85,7 @@ class TlsClient {
   // "" when the connection is over.
   std::string receive() {
     std::string some(65536, '\0');
-    const int size = SSL_read(ssl_, some.data(), static_cast<int>(some.size()));
+    const int size = uninterrupted([&] { return SSL_read(ssl_, some.data(), static_cast<int>(some.size())); });
     some.resize(size > 0 ? static_cast<size_t>(size) : 0);
     return some;
   }
@@ -97,6 +97,14 @@ class TlsClient {
   bool told_of_the_end() const { return (SSL_get_shutdown(ssl_) & SSL_RECEIVED_SHUTDOWN) != 0; }
 
  private:
+  // A read with a timeout fails with EINTR when the process is stopped and resumed.
+  static int uninterrupted(const std::function<int()>& call) {
+    for (;;) {
+      errno = 0;
+      if (const int result = call(); result > 0 || errno != EINTR) return result;
+    }
+  }
+
   SSL_CTX* const context_;
   Client socket_;
   SSL* ssl_ = nullptr;
