@@ -3,19 +3,18 @@
 leader's, for syncs alone or for all that is written; the leader's, and it is killed before its disk goes on; a
 follower's. The number is how often all of that is done (default: 5).
 
-Shows: writes go on through the others, without a pause of two election timeouts, and another member leads soon; a
-lease is kept alive all along; who was held up has what the others have once its disk goes on, or after its restart.
+Shows: while the disk hangs, another member leads and writes go on through the others; a lease is kept alive all along;
+who was held up has what the others have once its disk goes on, or after its restart. tests/sim/liveness/stall_test.cc
+checks how long writes pause.
 """
 import os, random, sys, time
 
-from cluster import ELECTION, ELECTION_MS, Cluster, eventually, spread
+from cluster import ELECTION_MS, Cluster, eventually, spread
 from leases import Keeper
 from load import Load
 from pulse import Pulse
 
 STUCK_SECONDS = 5
-WRITES_AGAIN = 2 * ELECTION
-LED_AGAIN = 3 * ELECTION  # a leader gives its disk one election timeout, and whom it asks has to win
 TTL = 5
 SHIM = "stuck_disk.so"
 
@@ -64,7 +63,7 @@ class Round:
         return self.stuck(self.choose.choice(self.cluster.followers()), "writes", False, self.leader_stays)
 
     def is_led_again(self, leader, others, begin):
-        self.cluster.leader(others, seconds=begin + LED_AGAIN - time.monotonic())
+        self.cluster.leader(others)
         return time.monotonic() - begin
 
     def leader_stays(self, leader, others, begin):
@@ -81,6 +80,7 @@ class Round:
             disk.hold(what)
             eventually(lambda: disk.held_up() > before, 2, f"{member.name} is held up by its disk")
             led = elected(leader, others, begin)
+            pulse.wait_for(10, 10)
             time.sleep(max(0, begin + STUCK_SECONDS - time.monotonic()))
             assert member.alive(), f"{member.name} stopped:\n{member.log()[-2000:]}"
             if kill:
@@ -119,7 +119,6 @@ def main():
             for _ in range(rounds):
                 for kind in KINDS:
                     pause, led_after = kind(Round(cluster, load, choose, disks))
-                    assert pause <= WRITES_AGAIN, f"{kind.__name__}: no write for {pause:.2f} s"
                     pauses[kind].append(pause)
                     led += [led_after] if led_after else []
             keeper.finish(rounds)

@@ -70,6 +70,44 @@ TEST(Stall, ALeaderWhoseStoreHangsIsReplacedAndRecovers) {
   scenario.must(old, command::put("served", "again"));
 }
 
+// Writes through `node` ten times a second for five seconds. Returns the longest time without an acknowledgement.
+member::Time longest_write_pause(Scenario& scenario, size_t node) {
+  const auto now = [&] { return scenario.cluster.clock.monotonic(); };
+  const member::Time end = now() + 5s;
+  member::Time last = now();
+  member::Time longest{0};
+  while (now() < end && !scenario.cluster.stopped()) {
+    const auto response = scenario.ask(node, command::put("key", "value"));
+    const bool acknowledged = scenario.until([&] { return outcome_text(*response) == "applied"; }, 100ms);
+    longest = std::max(longest, now() - last);
+    if (!acknowledged) continue;
+    last = now();
+    scenario.run_for(100ms);
+  }
+  return longest;
+}
+
+TEST(Stall, ALeaderWhoseLogHangsIsReplacedWithinTwoElectionTimeouts) {
+  for_seeds(6, [](uint64_t seed) {
+    Scenario scenario({.seed = seed});
+    const size_t old = scenario.await_leader();
+    ASSERT_TRUE(scenario.await_equal());
+    set_slowdown(scenario, old, "wal", Machine::kStopped);
+    const member::Time pause = longest_write_pause(scenario, scenario.follower(old));
+    EXPECT_LE(pause, 2s);
+    EXPECT_NE(scenario.ready_leader().value_or(old), old);
+  });
+}
+
+TEST(Stall, AFollowerWhoseLogHangsDelaysNoWrite) {
+  Scenario scenario({});
+  const size_t leader = scenario.await_leader();
+  ASSERT_TRUE(scenario.await_equal());
+  set_slowdown(scenario, scenario.follower(leader), "wal", Machine::kStopped);
+  EXPECT_LT(longest_write_pause(scenario, leader), 200ms);
+  EXPECT_EQ(scenario.ready_leader(), leader);
+}
+
 TEST(Stall, LeadershipGoesToTheOnlyMemberThatAdvances) {
   for (const size_t which : {0, 1}) {
     Scenario scenario({});
