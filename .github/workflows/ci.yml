@@ -21,10 +21,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [lint, tests, tooling, asan-sdk, stress, seeds, clients, packaging, browser, cpprestsdk, toolchains, tsan, asan-rest, fuzz, unused-using]
+        stage: [lint, tests, tooling, asan-sdk, stress, stops, seeds, clients, packaging, browser, cpprestsdk, toolchains, tsan, asan-rest, fuzz, unused-using]
     container:
       image: golang:1.26-bookworm # Debian 12 with Go and git; .ci/run installs the rest
-      # Tests need orphaned processes to be reaped. The sanitizers need ptrace and personality.
+      # Tests need orphaned processes to be reaped. The sanitizers need ptrace and personality, and the random stops ptrace.
       options: --init --cap-add SYS_PTRACE --security-opt seccomp=unconfined
     env:
       CCACHE_MAXSIZE: 1G

@@ -14,8 +14,10 @@ add_test(NAME flag_reference COMMAND ${python} ${here}/flag_reference.py $<TARGE
 add_test(NAME ci_self_test COMMAND ${python} ${here}/ci_test.py)
 add_test(NAME ci_stages COMMAND ${python} ${here}/stages_test.py ${PROJECT_SOURCE_DIR})
 add_test(NAME tests_registered COMMAND ${python} ${here}/registered_test.py ${PROJECT_BINARY_DIR})
-set_tests_properties(reference flag_reference ci_self_test ci_stages tests_registered PROPERTIES TIMEOUT 300 LABELS checks)
-set_property(TEST reference ci_self_test ci_stages APPEND PROPERTY LABELS tooling)
+add_test(NAME random_stops_self_test COMMAND ${python} ${here}/random_stops_test.py)
+set_tests_properties(reference flag_reference ci_self_test ci_stages tests_registered random_stops_self_test
+                     PROPERTIES TIMEOUT 300 LABELS checks)
+set_property(TEST reference ci_self_test ci_stages random_stops_self_test APPEND PROPERTY LABELS tooling)
 
 add_test(NAME links COMMAND ${python} ${here}/links.py ${PROJECT_SOURCE_DIR})
 add_test(NAME links_self_test COMMAND ${python} ${here}/links_test.py)

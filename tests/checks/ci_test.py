@@ -143,6 +143,12 @@ class CiTest(unittest.TestCase):
             self.assertCountEqual(re.findall(r"Test +#\d+: (\w+)", output),
                                   ["unit", "sim", "fuzz", "sdk_process", "threads", "threads_cluster", "transport"])
 
+    def test_the_stage_stops_repeats_the_default_run_with_random_stops(self):
+        result = self.run_ci(stages=("tests", "stops"))
+        self.assertEqual(result.returncode, 0, result.stdout)
+        self.assertCountEqual(self.ran("stops"), self.ran("tests"))
+        self.assertIn("random_stops: made", (self.root / "build/ci/stops.log").read_text())
+
     def test_the_stage_seeds_runs_every_seed(self):
         self.write("record", f"echo ${{CONCLAVE_SAMPLE_STRIDE:-1}} ${{CONCLAVE_FAULT_STRIDE:-1}} >>{self.root}/strides\n")
         result = self.run_ci(f"""add_test(NAME planted COMMAND sh {self.root}/record)
