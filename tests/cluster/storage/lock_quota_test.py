@@ -1,18 +1,22 @@
 """lock_quota_test.py PROGRAM: with the Compose settings, lock traffic of ten times the quota never fails."""
 import itertools
 import sys
-import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from accounts import call
-from cluster import Cluster
+from cluster import Cluster, eventually
 from compose_settings import compose_flags
 from server import b64
 
 QUOTA, NAME_BYTES, CLIENTS = 2 << 20, 8000, 4
 LOCKS = 10 * QUOTA // (2 * NAME_BYTES * CLIENTS) + 1  # per client; each stores its key and a tombstone
-PAUSE_SECONDS = 0.04  # members check their size every 100 ms, and must not fill this tiny quota in between
+
+
+def has_room(member):
+    """Compaction starts at 75% of the quota. The clients could fill the rest of this tiny one before it has run."""
+    member.read("x")  # waits until the member has applied all writes
+    return int(member.status(timeout=30)["dbSizeInUse"]) < 0.85 * QUOTA
 
 
 def lock_and_unlock(cluster):
@@ -20,7 +24,7 @@ def lock_and_unlock(cluster):
     for order, member in zip(range(LOCKS), itertools.cycle(cluster)):
         held = call(member, "lock/lock", name=b64(f"orders/{order}".ljust(NAME_BYTES)), lease=lease)
         call(member, "lock/unlock", key=held["key"])
-        time.sleep(PAUSE_SECONDS)
+        eventually(lambda: all(map(has_room, cluster)), 30, "compaction makes room")
 
 
 class LockQuota(unittest.TestCase):
