@@ -72,11 +72,10 @@ class Member(Server):
         self.paused = False
         self.process.send_signal(signal.SIGCONT)
 
-    def took_snapshot(self, since):
-        """By its log, of which this much was there before."""
-        said = self.log()[since:]
-        installed = ("snapshot installed", "the state of a snapshot is put in place")  # the second: release 0.1.0
-        return "a store was built from a snapshot" in said and any(text in said for text in installed)
+    def await_snapshot(self, since=0):
+        """Waits until the log, after its first `since` characters, reports an installed snapshot."""
+        self.await_log("a store was built from a snapshot", since)
+        self.await_log("snapshot installed|the state of a snapshot is put in place", since)  # the second: release 0.1.0
 
     def alive(self):
         return self.process is not None and self.process.poll() is None

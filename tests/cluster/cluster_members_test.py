@@ -146,7 +146,7 @@ def missed_everything(cluster, load):
     away.wait_ready(60)
     index = int(leader.status()["raftAppliedIndex"])
     eventually(lambda: int(away.status()["raftAppliedIndex"]) >= index, 30, f"{away.name} has what it missed")
-    assert away.took_snapshot(size), f"{away.name} got no snapshot:\n{away.log()[size:][-1500:]}"
+    away.await_snapshot(size)
     for i in range(4):
         status, answer = leader.post("/v3/kv/deleterange", {"key": b64(f"large/{i}")})
         assert status == 200, answer

@@ -93,7 +93,7 @@ class Round:
         applied = int(self.cluster.leader().status()["raftAppliedIndex"])
         eventually(lambda: int(member.status()["raftAppliedIndex"]) >= applied, 15, f"{member.name} has what it missed")
         if not kill:
-            assert "slow disk" in member.log()[size:], f"{member.name} does not say that its disk is slow"
+            member.await_log("slow disk", size)
         self.cluster.same_hash()
         self.load.fail_early()
         return pause, led

@@ -72,6 +72,7 @@ def clients_leave_the_log_its_files(program):
         segments = os.listdir(os.path.join(server.folder, "data/wal"))
         assert max(name for name in segments if name.endswith(".wal")) >= "0000000000000003", f"the log needed no new files: {segments}"
         assert most < limit - 100, f"{most} files are open of {limit}"
+        server.await_log("client connection rejected")
         assert server.log().count("client connection rejected") == 1, "told of once in a while"
         assert "cannot accept" not in server.log(), server.log()[-2000:]
         for client in clients:

@@ -1,5 +1,5 @@
 """Starts the real server for a test: reserved ports, a temporary folder, requests over the JSON gateway."""
-import base64, contextlib, http.client, json, os, shutil, signal, subprocess, tempfile, time
+import base64, contextlib, http.client, json, os, re, shutil, signal, subprocess, tempfile, time
 
 from ports import reserve_port
 
@@ -91,6 +91,13 @@ class Server:
     def log(self):
         with open(self.log_path, errors="replace") as f:
             return f.read()
+
+    def await_log(self, pattern, since=0):
+        """Waits until the log matches after its first `since` characters. A line can lag behind the event it reports."""
+        end = time.monotonic() + 30
+        while not re.search(pattern, self.log()[since:]):
+            assert time.monotonic() < end, f"not logged within 30 s: {pattern}\n{self.log()[since:][-2000:]}"
+            time.sleep(0.01)
 
     def connect(self, timeout=5):
         if self.tls:

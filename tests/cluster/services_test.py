@@ -247,7 +247,7 @@ def test_initial_cluster_counts_at_the_first_start_only(program):
         server.flags = ["--initial-cluster", "rubbish"]
         server.start()
         assert keys(server, "k") == ["k"]
-        assert "ignored because the data directory is already initialized: --initial-cluster: illegal value" in server.log()
+        server.await_log("ignored because the data directory is already initialized: --initial-cluster: illegal value")
         server.kill(signal.SIGTERM)
         shutil.rmtree(os.path.join(server.folder, "data"))
         server.start(wait=False)

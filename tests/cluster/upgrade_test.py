@@ -133,7 +133,7 @@ class Upgrade:
         self.check(member, acknowledged, revision)
         assert identity(member) == before, f"{member.name} is another member now"
         if missed:
-            assert member.took_snapshot(size), f"{member.name} got no snapshot:\n{member.log()[size:][-1500:]}"
+            member.await_snapshot(size)
             self.snapshots += 1
         self.load.wait_for_writes(20, 20)
         self.changes += 1

@@ -83,7 +83,7 @@ class Recovery(unittest.TestCase):
         joining.initial = self.cluster.initial()
         call(first, "cluster/member/add", peerURLs=[joining.peer_url])
         joining.start()
-        self.assertTrue(joining.took_snapshot(0), joining.log())
+        joining.await_snapshot()
         self.assert_repeats([joining])
         joining.kill()
         joining.start()

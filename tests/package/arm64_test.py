@@ -56,7 +56,7 @@ def catch_up_by_snapshot(cluster, leader, member):
     member.start(wait=False)
     member.wait_ready(120)
     cluster.same_everywhere()
-    assert member.took_snapshot(logged), member.log()[logged:]
+    member.await_snapshot(logged)
 
 
 def check_mixed_cluster(server, ctl):

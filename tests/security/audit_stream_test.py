@@ -11,7 +11,6 @@ from contextlib import closing
 from pathlib import Path
 
 from accounts import call
-from cluster import eventually
 from harness import PROGRAM, SECONDS
 from server import Server, b64
 
@@ -66,7 +65,7 @@ class AuditStream(unittest.TestCase):
         server = self.start(subprocess.PIPE)
         server.process.stdout.close()
         call(server, "kv/put", key=b64("a"))
-        eventually(lambda: "Broken pipe" in server.log(), SECONDS, "the error")
+        server.await_log("Broken pipe")
         with closing(server.connect()) as connection:
             connection.request("GET", "/metrics")
             self.assertIn(b"\nconclave_audit_records_lost_total 1\n", connection.getresponse().read())

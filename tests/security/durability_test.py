@@ -74,7 +74,7 @@ class Durability(unittest.TestCase):
             second.start(wait=False)
             eventually(lambda: call(first, "cluster/member/promote", ID=added), SECONDS, "the learner is promoted")
             second.wait_ready()
-            self.assertTrue(second.took_snapshot(0), second.log())
+            second.await_snapshot()
             self.check(second, expected)
             second.kill()
             second.start()

@@ -5,7 +5,6 @@ import signal
 import unittest
 
 from accounts import FAST_HASHES, enable_auth
-from cluster import eventually
 from server import Server
 
 
@@ -14,7 +13,7 @@ def listener_warnings(server):
     server.kill()
     os.truncate(server.log_path, 0)
     server.start()
-    eventually(lambda: "ready to serve" in server.log(), 30, "the ready message")
+    server.await_log("ready to serve")
     server.kill(signal.SIGTERM)  # handled only after the warnings are logged
     messages = [json.loads(line)["msg"] for line in server.log().splitlines()]
     return [message.partition(":")[0] for message in messages if "listener has no" in message]

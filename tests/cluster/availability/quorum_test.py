@@ -75,7 +75,7 @@ def forgotten_force_flag_splits_nothing(program):
         added.start()
         eventually(lambda: all("name" in member for member in members()), 15, "the member has joined")
         assert restart("--force-new-cluster") == 2
-        assert "ignoring --force-new-cluster" in forced.log()
+        forced.await_log("ignoring --force-new-cluster")
         assert [restart(), restart("--force-new-cluster")] == [2, 1]
 
 

@@ -82,7 +82,7 @@ def install_under_clients(cluster, pool, follower, compact):
     cluster.heal(broken=True)
 
     assert unb64(waiting.result()["key"]) == f"{name}/{int(waiter):x}"
-    eventually(lambda: follower.took_snapshot(logged), 5, "an installed snapshot")
+    follower.await_snapshot(logged)
     follower.put("key", "after the snapshot", timeout=20)
     if compact:
         assert json.loads(watch.readline())["result"]["compact_revision"] == revision

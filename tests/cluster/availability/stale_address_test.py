@@ -32,7 +32,7 @@ class StaleAddress(unittest.TestCase):
             truncate_logs(cluster, others)
             moved.peer_port = reserve_port()
             moved.start(wait=False)
-            eventually(lambda: moved.took_snapshot(0), 3 * WAIT, "an installed snapshot")
+            moved.await_snapshot()
             cluster.same_everywhere()
 
 

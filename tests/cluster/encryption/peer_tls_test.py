@@ -200,7 +200,7 @@ def rotation_fails_no_request(program, folder):
             replace(trusted)  # an empty file
             for member in cluster:
                 eventually(lambda m=member: sum(metrics(m, "conclave_tls_reload_failing").values()) > 1, WAIT, "a failed reload")
-                assert f"the old ones stay in use\",\"error\":\"{trusted}: " in member.log()
+                member.await_log(re.escape(f'the old ones stay in use","error":"{trusted}: '))
             writers.wait_reconnected()
         finally:
             puts = writers.finish()
@@ -250,7 +250,7 @@ def plain_cluster_switches_and_grows(program, folder):
         change_members(first, "add", {"peerURLs": [secure_url(newcomer)]})
         newcomer.start()
         cluster.same_everywhere()
-        assert newcomer.took_snapshot(0), newcomer.log()
+        newcomer.await_snapshot()
 
 
 def restored_cluster_uses_auto_tls_and_unix_sockets(program, folder):

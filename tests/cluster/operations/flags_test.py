@@ -97,7 +97,7 @@ class Flags(unittest.TestCase):
     def test_the_cap_on_writes_is_reported(self):
         cap = 16 << 20
         server = self.start(f"--max-request-bytes={2 * cap}")
-        self.assertIn(f"writes are capped at {cap} bytes", server.log())
+        server.await_log(f"writes are capped at {cap} bytes")
         for size, error in ((cap - 1024, None), (cap, "etcdserver: request is too large")):
             response = server.post("/v3/kv/put", {"key": b64("k"), "value": b64(bytes(size))}, timeout=60)[1]
             self.assertEqual(response.get("message"), error)
@@ -122,7 +122,7 @@ class Flags(unittest.TestCase):
         server.environment["ETCD_CONFIG_FILE"] = str(path)
         server.start()
         self.assertEqual(server.post("/v3/cluster/member/list", {})[1]["members"][0]["name"], "from-file")
-        self.assertIn("ignored because ETCD_CONFIG_FILE is set: --name, --data-dir,", server.log())
+        server.await_log("ignored because ETCD_CONFIG_FILE is set: --name, --data-dir,")
 
 
 if __name__ == "__main__":

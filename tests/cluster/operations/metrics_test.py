@@ -299,13 +299,13 @@ class Logs(Case):
         put = {"key": b64(key), "value": b64(SECRET)}
         eventually(lambda: self.call(server, "kv/put", **put)
                    and logged(server, "slow request", method="/etcdserverpb.KV/Put"), 30, "a slow Put")
-        self.call(server, "kv/txn", compare=[{**put, "target": "VALUE"}], success=[{"request_put": put}])
+        eventually(lambda: self.call(server, "kv/txn", compare=[{**put, "target": "VALUE"}], success=[{"request_put": put}])
+                   and logged(server, "slow request", method="/etcdserverpb.KV/Txn"), 30, "a slow Txn")
         self.call(server, "kv/range", key=b64(key))
         server.kill(signal.SIGTERM)
         line = logged(server, "slow request", method="/etcdserverpb.KV/Put")[0]
         self.assertTrue(line["key"].startswith('odd\n"\\\x00\x1b[2J'), line)
         self.assertEqual(line["key"].count("é"), 57)
-        self.assertIn("/etcdserverpb.KV/Txn", server.log())
         for text in (SECRET, b64(SECRET), "\x1b", "\x00"):
             self.assertNotIn(text, server.log())
 

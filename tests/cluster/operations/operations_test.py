@@ -61,7 +61,7 @@ class Operations(unittest.TestCase):
 
     def test_logs_an_unusable_notify_socket(self):
         with server_with(NOTIFY_SOCKET="/" + "x" * 200) as server:
-            eventually(lambda: "cannot notify the service manager" in server.log(), 5, "a warning")
+            server.await_log("cannot notify the service manager")
             self.assertEqual(put(server, "key", "value")[0], 200)
 
     def test_metrics_port_serves_each_health_check(self):
@@ -96,7 +96,7 @@ class Operations(unittest.TestCase):
         for code in (errno.EPERM, errno.EACCES, errno.EOPNOTSUPP):
             with self.subTest(code), server_with(LD_PRELOAD=DENIED_WRITE_OUT, CONCLAVE_TEST_ERRNO=str(code)) as server:
                 self.assertEqual(put(server, "key", "x" * 1_000_000)[0], 200)
-                self.assertIn("sync_file_range denied", server.log())
+                server.await_log("sync_file_range denied")
 
 
 if __name__ == "__main__":

@@ -92,7 +92,7 @@ def expect_stall_reported(member, part):
         assert status == 503 and STALLED in text, (path, text)
     assert get(member, "/livez")[0] == 200
     assert f'conclave_member_stalled{{part="{part}"}} 1' in get(member, "/metrics")[1]
-    assert STALLED in member.log()
+    member.await_log(STALLED)
 
 
 def leader_with_hanging_store(calls, fill):

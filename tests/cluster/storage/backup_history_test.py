@@ -49,7 +49,7 @@ class BackupHistory(unittest.TestCase):
     def test_an_empty_store_is_reported(self):
         self.run_backups(3)
         self.assert_good_ones_are_kept()
-        self.assertIn("the store is empty, but --backup-dir holds backups of another history", self.server.log())
+        self.server.await_log("the store is empty, but --backup-dir holds backups of another history")
         report = self.doctor()
         self.assertEqual(report.returncode, 1)
         self.assertIn("has an empty store", report.stdout)
@@ -64,7 +64,7 @@ class BackupHistory(unittest.TestCase):
     def test_an_empty_store_with_another_member_id_is_reported(self):
         self.server.flags.append("--initial-cluster-token=other")
         self.server.start()
-        self.assertIn("the store is empty", self.server.log())
+        self.server.await_log("the store is empty")
 
     def test_a_restore_keeps_the_later_backups(self):
         self.assertEqual(restore(self.server, min(self.good), "--bump-revision=99", "--mark-compacted").returncode, 0)

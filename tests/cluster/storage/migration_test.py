@@ -210,7 +210,7 @@ class Migration(unittest.TestCase):
         self.restore(self.server, self.snapshot)
         (self.etcd_data / "member").rename(self.data / "member")
         self.server.start()
-        self.assertIn("is etcd's data, which is not served", self.server.log())
+        self.server.await_log("is etcd's data, which is not served")
 
 
 if __name__ == "__main__":

@@ -50,7 +50,7 @@ class Backups(unittest.TestCase):
         states.await_backup(server)
         before = self.numbers()[-1]
         with states.failing_backups(server, self.directory) as moved:
-            self.assertIn("backup failed", server.log())
+            server.await_log("backup failed")
             self.assertTrue(list(moved.glob(f"backup-*-{before:06}-*.snap")))
         eventually(lambda: max(self.numbers(), default=0) >= before + 2, 30, "backups resume")
         self.assertEqual(server.kill(signal.SIGTERM), 0)
@@ -136,7 +136,7 @@ class SideJobs(unittest.TestCase):
         self.initialize()
         self.restart_with(flag)
         eventually(lambda: metric(self.server, BACKUP_FAILURES) >= 2, 30, "a retry")
-        self.assertRegex(self.server.log(), "backup failed.*cannot use --backup-dir")
+        self.server.await_log("backup failed.*cannot use --backup-dir")
         self.directory.unlink()
         states.await_backup(self.server)
 
@@ -158,7 +158,7 @@ class SideJobs(unittest.TestCase):
         backup.unlink()
         os.mkfifo(backup)  # opening it blocks
         self.restart_with(*self.server.flags)
-        self.assertIn("--backup-dir does not respond", self.server.log())
+        self.server.await_log("--backup-dir does not respond")
         self.assertEqual(metric(self.server, LAST_SUCCESS), 0)
         self.stop()
 
@@ -169,7 +169,7 @@ class SideJobs(unittest.TestCase):
         self.initialize()
         self.restart_with(f"--log-outputs={log}")
         self.assertEqual(metric(self.server, FAILING_LOGS), 1)
-        self.assertRegex(self.server.log(), "(?s)cannot open a log file.*starting conclave")
+        self.server.await_log("(?s)cannot open a log file.*starting conclave")
         self.directory.unlink()
         eventually(lambda: metric(self.server, FAILING_LOGS) == 0, 30, "the file is opened")
         self.stop()
@@ -183,7 +183,7 @@ class SideJobs(unittest.TestCase):
         process = self.server.process
         resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
         process.send_signal(signal.SIGHUP)
-        eventually(lambda: "received SIGHUP" in self.server.log(), 10, "the line goes to standard error")
+        self.server.await_log("received SIGHUP")
         self.assertEqual(metric(self.server, FAILING_LOGS), 1)
         self.put()
         resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY, resource.RLIM_INFINITY))
@@ -194,7 +194,7 @@ class SideJobs(unittest.TestCase):
         self.assert_start_fails("--audit-log: cannot open", f"--audit-log={log}")
         self.initialize()
         self.restart_with(f"--audit-log={log}")
-        self.assertIn("cannot open --audit-log", self.server.log())
+        self.server.await_log("cannot open --audit-log")
         eventually(lambda: metric(self.server, "conclave_audit_records_lost_total") == 1, 10, "the loss is counted")
         self.directory.mkdir()
         self.put()
@@ -208,9 +208,9 @@ class SideJobs(unittest.TestCase):
             self.assert_start_fails("change --listen-metrics-urls", flag)
             self.initialize()
             self.restart_with(flag)
-            self.assertIn("cannot open the metrics listener", self.server.log())
+            self.server.await_log("cannot open the metrics listener")
             self.restart_with(flag)
-        eventually(lambda: "the metrics listener is now open" in self.server.log(), 30, "the retry")
+        self.server.await_log("the metrics listener is now open")
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{port}/livez") as response:
             self.assertEqual(response.status, 200)
         self.stop()
