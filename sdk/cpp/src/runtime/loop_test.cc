@@ -21,16 +21,22 @@ TEST(Loop, RunsWhatIsDueInOrder) {
   std::promise<void> done;
   ThreadLoop loop;
   const auto now = BootClock::now();
-  loop.post([&] {  // so that no task runs before all are added
-    loop.at(now + 30ms, [&] { order.push_back(3); });
-    loop.at(now + 10ms, [&] { order.push_back(1); });
-    loop.at(now + 10ms, [&] { order.push_back(2); });
-    loop.at(now + 40ms, [&] { done.set_value(); });
-    loop.post([&] { order.push_back(0); });
-  });
+  loop.at(now + 3h, [&] { order.push_back(3); });
+  loop.at(now + 1h, [&] { order.push_back(1); });
+  loop.at(now + 1h, [&] { order.push_back(2); });
+  loop.at(now + 4h, [&] { done.set_value(); });
+  loop.post([&] { order.push_back(0); });
+  move_clock(4h);
   done.get_future().wait();
   EXPECT_EQ(order, (std::vector{0, 1, 2, 3}));
-  EXPECT_GE(BootClock::now(), now + 40ms);
+}
+
+TEST(Loop, DoesNotRunATaskEarly) {
+  std::promise<TimePoint> ran;
+  ThreadLoop loop;
+  const TimePoint due = after(40ms);
+  loop.at(due, [&] { ran.set_value(BootClock::now()); });
+  EXPECT_GE(ran.get_future().get(), due);
 }
 
 TEST(Loop, ForgetsWhatIsCancelled) {
