@@ -31,10 +31,7 @@ ResponseHeader last_response_header() noexcept { return latest_response_header; 
 namespace conclave::inline v1::internal {
 
 namespace {
-// How long the end of a client waits for background work; the rest of the promised 200 ms is for stopping threads.
-constexpr std::chrono::milliseconds kFarewell{150};
-constexpr std::chrono::milliseconds kLogFlush{25};
-
+constexpr int kLogFlushDivisor = 6;  // 25 ms
 constexpr std::size_t kPendingCallsMax = 65536;
 constexpr std::chrono::milliseconds kStepTimeoutMax{10000};
 
@@ -113,7 +110,7 @@ void Core::flush_log() {
   if (!warned_ || on_own_thread()) return;
   std::stop_source flushed;
   if (log_queue_->post([flushed]() mutable { flushed.request_stop(); }))
-    (void)run_blocking(wait_for(*this, flushed.get_token(), Limit(after(kLogFlush))));
+    (void)run_blocking(wait_for(*this, flushed.get_token(), Limit(after(tuning_.farewell / kLogFlushDivisor))));
 }
 
 std::shared_ptr<PendingCall> Core::new_call(Request request, const CallPolicy& policy) {
@@ -256,7 +253,7 @@ Status Core::close(const CallOptions& call) {
 
 void Core::shut_down() {
   if (stopped_.exchange(true)) return;
-  const Limit farewell(after(kFarewell));
+  const Limit farewell(after(tuning_.farewell));
   // Background work needs the timer thread, but no callback thread.
   if (!loop_->on_thread() && wait_idle(farewell) && !release_sent_) release_results_now(*this, farewell);
   flush_log();

@@ -62,7 +62,7 @@ struct WatchHubSlot {
   std::atomic<void (*)(WatchHub&)> endpoints_changed{nullptr};  // set after `hub`
 };
 
-// Times that tests shorten.
+// Times that tests change.
 struct Tuning {
   std::chrono::milliseconds watch_quiet{15000};  // a watch silent for this long is opened anew beside the old stream
   std::chrono::milliseconds watch_probe{2000};   // the member of a stream that is silent for this long is probed
@@ -75,6 +75,8 @@ struct Tuning {
   std::chrono::milliseconds member_check{5000};  // between two looks at a member that failed
   std::chrono::milliseconds member_list{30000};  // between two reads of the member list
   std::chrono::milliseconds long_wait{10000};    // a wait for a lock logs a warning after this
+  // How long the end of a client waits for background work; the rest of the promised 200 ms is for stopping threads.
+  std::chrono::milliseconds farewell{150};
 
   // How long a member may leave a request without a response before the client leaves it.
   std::chrono::milliseconds unresponsive() const { return call_quiet + probe; }
