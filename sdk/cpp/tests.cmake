@@ -38,9 +38,6 @@ list(REMOVE_ITEM process ${coordination} ${client})
 list(FILTER process EXCLUDE REGEX "/http/[^/]+$")
 list(FILTER coordination EXCLUDE REGEX "/watch_duplex_[^/]+$")
 conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${coordination}
-  SERIAL Session.IsLostOnTimeWhenTheServerHangs Session.LeavesItsKeysWhenOrphaned
-         Session.IsToldOfItsLossBeforeTheLeaseCanExpire Session.AndAllElseEndsQuicklyWhileTheServerHangs
-         Session.EndsQuicklyWithoutAServer
   STRESS Mutex.PassesOnWithinTheTtlWhenTheHolderIsCutOffAndTheHolderKnowsFirst)
 conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${process}
   STRESS Election.PassesOnWithinTheTtlWhenTheLeaderIsCutOffAndTheLeaderKnowsFirst)
@@ -51,8 +48,7 @@ find_program(ETCD etcd DOC "etcd, for the SDK's TLS and login tests, which fail 
 conclave_sdk_process_test(sdk_client_tests PER_FILE sdk_ LABELS sdk_process LIBS spdlog::spdlog conclave::releases conclave::yaml
   conclave::schema conclave::toml
   SOURCES ${client} ${writes} tests/permissions_process_test.cc tests/stderr_log_process_test.cc tests/faults/reset_process_test.cc
-          tests/close_process_test.cc tests/documents/locale_process_test.cc tests/faults/stopping_member_process_test.cc
-  SERIAL Client.EndsElsewhereWhenItsLastObjectGoesWithAnAnswer)
+          tests/close_process_test.cc tests/documents/locale_process_test.cc tests/faults/stopping_member_process_test.cc)
 target_compile_definitions(sdk_client_tests PRIVATE CONCLAVE_ETCD="${ETCD}")
 set_property(TEST sdk_security_process_test sdk_batching_process_test sdk_close_process_test APPEND PROPERTY LABELS threads)
 add_dependencies(threads_tests sdk_client_tests)
@@ -63,8 +59,7 @@ conclave_sdk_process_test(sdk_layers_tests PER_FILE sdk_ LABELS sdk_process thre
 
 conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc
   tests/faults/single_endpoint_test.cc tests/faults/frozen_member_test.cc
-  tests/faults/leader_kill_test.cc tests/faults/leader_search_test.cc tests/faults/lagging_member_test.cc
-  SERIAL Clock.EndsASessionAndARegistrationThatSlept)
+  tests/faults/leader_kill_test.cc tests/faults/leader_search_test.cc tests/faults/lagging_member_test.cc)
 target_compile_definitions(sdk_cluster_tests PRIVATE CONCLAVE_ETCD="${ETCD}")
 
 file(GLOB host CONFIGURE_DEPENDS tests/host/*_test.cc)

@@ -1,7 +1,6 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <mutex>
 #include <thread>
 #include <vector>
 
@@ -20,10 +19,10 @@ namespace {
 using namespace std::chrono_literals;
 using internal::Access;
 using internal::Json;
+using internal::move_clock;
 using testing::TestProxy;
 using testing::TestServer;
 using Clock = std::chrono::steady_clock;
-using StoppedAt = testing::StopTime<Clock>;
 using testing::eventually;
 
 TEST(Session, OutlivesItsTtlAndTakesItsKeysAlongWhenDestroyed) {
@@ -34,7 +33,7 @@ TEST(Session, OutlivesItsTtlAndTakesItsKeysAlongWhenDestroyed) {
     (void)client.put("k", "v", {.lease = session.lease()}).or_throw();
     std::this_thread::sleep_for(session.ttl() + 1s);
     EXPECT_TRUE(session.held());
-    EXPECT_EQ(session.state(), SessionState::kLive);
+    EXPECT_TRUE(eventually([&] { return session.state() == SessionState::kLive; }));
     EXPECT_TRUE(client.get("k").or_throw().has_value());
   }
   EXPECT_TRUE(eventually([&] { return !client.get("k").or_throw().has_value(); }, 1s));
@@ -46,6 +45,7 @@ TEST(Session, RevokesAtTheEndOfTheLastHandle) {
   LeaseId lease{};
   {
     auto session = Session::open(server.client(), {.ttl = 60s}).or_throw();  // its client is gone already
+    Access::handle(session)->core()->tuning().farewell = 1h;
     lease = session.lease();
     (void)other.put("k", "v", {.lease = lease}).or_throw();
   }
@@ -55,33 +55,20 @@ TEST(Session, RevokesAtTheEndOfTheLastHandle) {
 TEST(Session, IsLostOnTimeWhenTheServerHangs) {
   TestServer server;
   const Client client = server.client();
-  std::mutex mutex;
-  std::vector<SessionState> states;
-  auto session = Session::open(client, {.ttl = 2s,
-                                        .on_state =
-                                            [&](SessionState state, const std::string&) {
-                                              std::scoped_lock lock(mutex);
-                                              states.push_back(state);
-                                            }})
-                     .or_throw();
-  StoppedAt lost(session.lost());
-  std::this_thread::sleep_for(1s);  // some keepalives
-  ASSERT_TRUE(session.held());
+  testing::StateLog<SessionState, 10> log;
+  auto session = Session::open(client, {.ttl = 1h, .on_state = log.listener()}).or_throw();
   server.pause();
-  const auto paused = Clock::now();
-  const auto at = lost.wait(10s);
-  ASSERT_TRUE(at.has_value());
+  move_clock(55min);
+  ASSERT_TRUE(log.wait_for(SessionState::kSuspect));
+  EXPECT_TRUE(session.held());
+  EXPECT_FALSE(session.lost().stop_requested());
+  move_clock(5min);
   EXPECT_FALSE(session.held());
   EXPECT_EQ(session.state(), SessionState::kLost);
-  EXPECT_LE(*at - paused, session.ttl() + 100ms);
-  EXPECT_GE(*at - paused, session.ttl() / 2);  // a keepalive is at most a third of the TTL old
+  EXPECT_TRUE(eventually([&] { return session.lost().stop_requested(); }));
   server.resume();
-  EXPECT_TRUE(eventually(
-      [&] {
-        std::scoped_lock lock(mutex);
-        return states == std::vector{SessionState::kSuspect, SessionState::kLost};
-      },
-      2s));
+  ASSERT_TRUE(log.wait_for(SessionState::kLost));
+  EXPECT_EQ(log.states(), (std::vector{SessionState::kSuspect, SessionState::kLost}));
   EXPECT_FALSE(session.held());  // final, even if the lease still lives
 }
 
@@ -112,17 +99,14 @@ TEST(Session, LeavesAConnectionThatDiedWithoutAWord) {
 TEST(Session, IsLostAtOnceWhenTheServerSaysSo) {
   TestServer server;
   const Client client = server.client();
-  auto session = Session::open(client, {.ttl = 6s}).or_throw();
-  StoppedAt lost(session.lost());
+  auto session = Session::open(client, {.ttl = 1h}).or_throw();
   const auto revoked = Access::core(client).call(
       json_request(internal::method::kLeaseRevoke, Json::object().set("ID", internal::int64(number(session.lease()))),
                    internal::Effect::kIdempotent),
       {});
   ASSERT_TRUE(revoked);
-  const auto start = Clock::now();
-  const auto at = lost.wait(10s);
-  ASSERT_TRUE(at.has_value());
-  EXPECT_LT(*at - start, 3s);  // the next keepalive tells
+  move_clock(20min);  // to the next keepalive
+  EXPECT_TRUE(eventually([&] { return session.lost().stop_requested(); }));
 }
 
 TEST(Session, ClosesAndTells) {
@@ -138,54 +122,40 @@ TEST(Session, ClosesAndTells) {
 
 TEST(Session, LeavesItsKeysWhenOrphaned) {
   TestServer server;
-  const Client client = server.client();
-  auto session = Session::open(client, {.ttl = 2s}).or_throw();
+  Client client = server.client();
+  auto session = Session::open(client, {.ttl = 1h}).or_throw();
   (void)client.put("k", "v", {.lease = session.lease()}).or_throw();
-  StoppedAt lost(session.lost());
-  const auto start = Clock::now();
   session.orphan();
   EXPECT_TRUE(session.held());
-  EXPECT_TRUE(client.get("k").or_throw().has_value());
-  const auto at = lost.wait(10s);
-  ASSERT_TRUE(at.has_value());
-  EXPECT_LE(*at - start, 2100ms);
+  move_clock(1h);
+  EXPECT_TRUE(eventually([&] { return session.lost().stop_requested(); }));
+  client.close().or_throw();  // would wait for a revocation
+  EXPECT_TRUE(server.client().get("k").or_throw().has_value());
 }
 
-// An orphan's last keepalive is its grant, which was sent between `before` and `after`: held() may be true until 20 ms
-// before the TTL counted from there, not longer and not much shorter.
-TEST(Session, IsToldOfItsLossBeforeTheLeaseCanExpire) {
+// The orphan's last grant or keepalive was sent between `before` and `after`. held() is true until 20 ms before the end
+// of the TTL, counted from there.
+TEST(Session, IsNotHeldOnceTheLeaseCanExpire) {
   TestServer server;
   const Client client = server.client();
-  int told_in_time = 0;
-  for (int i = 0; i < 3; ++i) {
-    const auto before = Clock::now();
-    auto session = Session::open(client, {.ttl = 1s}).or_throw();
-    const auto after = Clock::now();
-    StoppedAt lost(session.lost());
-    session.orphan();
-    while (true) {
-      const auto earliest = Clock::now();
-      const bool held = session.held();
-      if (!held) break;
-      ASSERT_LT(earliest, after + session.ttl() - 20ms);
-      std::this_thread::sleep_for(1ms);
-    }
-    EXPECT_GE(Clock::now(), before + session.ttl() - 20ms);
-    const auto at = lost.wait(10s);
-    ASSERT_TRUE(at.has_value());
-    if (*at <= before + session.ttl()) ++told_in_time;
+  const auto before = Clock::now();
+  auto session = Session::open(client, {.ttl = 2s}).or_throw();
+  session.orphan();
+  const auto after = Clock::now();
+  while (true) {
+    const auto earliest = Clock::now();
+    if (!session.held()) break;
+    ASSERT_LT(earliest, after + session.ttl() - 20ms);
+    std::this_thread::sleep_for(1ms);
   }
-  EXPECT_GT(told_in_time, 0);  // each of them, on a machine that is not busy
+  EXPECT_GE(Clock::now(), before + session.ttl() - 20ms);
+  EXPECT_TRUE(eventually([&] { return session.lost().stop_requested(); }));
 }
 
 TEST(Session, OpensOnlyWithinItsDeadline) {
-  const Client client =
-      Client::open({.endpoints = {"http://127.0.0.1:" + std::to_string(testing::reserve_port())}}).or_throw();
-  const auto start = Clock::now();
-  const auto session = Session::open(client, {.call = {.timeout = 200ms}});
-  ASSERT_FALSE(session);
-  EXPECT_EQ(session.error().code, Code::kUnavailable);
-  EXPECT_LT(Clock::now() - start, 1s);
+  const std::string endpoint = "http://127.0.0.1:" + std::to_string(testing::reserve_port());
+  const Client client = Client::open({.endpoints = {endpoint}, .call_timeout = 1h}).or_throw();
+  EXPECT_FALSE(Session::open(client, {.call = {.timeout = 200ms}}));
   EXPECT_EQ(Session::open(client, {.ttl = 0s}).error().code, Code::kInvalidArgument);
 }
 
@@ -201,37 +171,22 @@ TEST(Session, EndsWithItsClient) {
   EXPECT_EQ(Session::open(client).error().code, Code::kFailedPrecondition);
 }
 
-TEST(Session, AndAllElseEndsQuicklyWhileTheServerHangs) {
-  TestServer server;
-  auto client = std::make_unique<Client>(server.client());
-  auto session = std::make_unique<Session>(Session::open(*client, {.ttl = 30s}).or_throw());
-  auto lock = std::make_unique<Lock>(Mutex(*session, "l").lock().or_throw());
-  auto watch = std::make_unique<Watch>(Watch::open(*client, {.key = "a"}).or_throw());
-  auto subscription =
-      std::make_unique<Subscription>(subscribe(*client, {.key = "a"}, [](const WatchBatch&) {}).or_throw());
-  server.pause();
-  const auto quick = [](auto& object) {
-    const auto start = Clock::now();
-    object.reset();
-    return Clock::now() - start < 250ms;
-  };
-  EXPECT_TRUE(quick(subscription));
-  EXPECT_TRUE(quick(watch));
-  EXPECT_TRUE(quick(lock));
-  EXPECT_TRUE(quick(session));
-  EXPECT_TRUE(quick(client));
-  server.resume();
-}
-
-TEST(Session, EndsQuicklyWithoutAServer) {
-  auto server = std::make_unique<TestServer>();
-  auto client = std::make_unique<Client>(server->client());
-  auto session = std::make_unique<Session>(Session::open(*client, {.ttl = 30s}).or_throw());
-  server.reset();
-  const auto start = Clock::now();
-  session.reset();
-  client.reset();
-  EXPECT_LT(Clock::now() - start, 300ms);
+// A destructor that waited for the server would take an hour. tests/sim/sdk/session_timing_test.cc has the time limits.
+TEST(Session, AndAllElseEndsWhileTheServerHangsOrIsDown) {
+  for (const bool hangs : {true, false}) {
+    TestServer server;
+    Clock::time_point failed_at;
+    {
+      const Client client = Client::open({.endpoints = {server.endpoint()}, .call_timeout = 1h}).or_throw();
+      const auto session = Session::open(client, {.ttl = 1h}).or_throw();
+      const auto lock = Mutex(session, "l").lock().or_throw();
+      const auto watch = Watch::open(client, {.key = "a"}).or_throw();
+      const auto subscription = subscribe(client, {.key = "a"}, [](const WatchBatch&) {}).or_throw();
+      hangs ? server.pause() : server.kill();
+      failed_at = Clock::now();
+    }
+    EXPECT_LT(Clock::now() - failed_at, 3s);  // for the real transport, which may have timeouts of its own
+  }
 }
 
 }  // namespace
