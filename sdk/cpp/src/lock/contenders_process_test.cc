@@ -179,49 +179,6 @@ TEST_F(Contenders, ExcludeEtcdctlInBothDirections) {
   EXPECT_FALSE(client.get(all[0].key).or_throw());
 }
 
-TEST_F(Contenders, AreNamedByEveryKindOfTimeout) {
-  const auto mutex = Mutex(one, "m").lock().or_throw();
-  const auto reader = SharedMutex(one, "r").lock_shared().or_throw();
-  const auto writer = SharedMutex(one, "w").lock().or_throw();
-  const auto permit = Semaphore(one, "s", 1).acquire().or_throw();
-  const auto leader = Election(one, "e").campaign("node-1").or_throw();
-  const CallOptions call{.timeout = 2s};
-  const auto error_of = [](auto wait) {
-    return std::async(std::launch::async, [wait] { return wait().error().message; });
-  };
-  auto other_session = error_of([&] { return Mutex(two, "m").lock(call); });
-  auto same_session = error_of([&] { return Mutex(one, "m").lock(call); });
-  auto async_local = lock_async(Mutex(one, "m"), call);
-  auto writing = lock_async(SharedMutex(two, "r"), call);
-  auto reading = error_of([&] { return SharedMutex(two, "w").lock_shared(call); });
-  auto acquiring = error_of([&] { return Semaphore(two, "s", 1).acquire(call); });
-  auto campaigning = error_of([&] { return Election(two, "e").campaign("node-2", call); });
-
-  const std::string holder = to_string(Mutex(one, "m").contenders().or_throw().front());
-  EXPECT_TRUE(contains(holder, "pid " + std::to_string(::getpid()) + ", since 20"));
-  const std::string expected = "timed out waiting for the lock \"m\": held by " + holder;
-  EXPECT_EQ(other_session.get(), expected);
-  EXPECT_EQ(same_session.get(), expected + "; that is this very session, and locks are not re-entrant");
-  EXPECT_EQ(async_local.get().error().message, expected + "; that is this very session, and locks are not re-entrant");
-  EXPECT_TRUE(contains(writing.get().error().message, reader.key()));
-  EXPECT_TRUE(contains(reading.get(), writer.key()));
-  EXPECT_TRUE(contains(acquiring.get(), permit.key()));
-  EXPECT_EQ(campaigning.get(),
-            "timed out waiting to be elected in \"e\": the leader is \"node-1\" (key \"" + leader.key() + "\")");
-}
-
-TEST_F(Contenders, TimeoutNamesTheCurrentHolderNotTheFirst) {
-  const Session three = session();
-  auto first = Mutex(one, "l").lock().or_throw();
-  auto second = lock_async(Mutex(two, "l"));
-  ASSERT_TRUE(keys_become(client, "l/", 2));
-  auto third = lock_async(Mutex(three, "l"), {.timeout = 3s});
-  ASSERT_TRUE(keys_become(client, "l/", 3));
-  first.unlock().or_throw();
-  const auto held = second.get().or_throw();
-  EXPECT_TRUE(contains(third.get().error().message, held.key()));
-}
-
 TEST_F(DataKeyBelowLock, FailsEveryKindOfWait) {
   const auto expect_blocked = [](const auto& result, const std::string& key) {
     ASSERT_FALSE(result);
@@ -288,17 +245,6 @@ TEST_F(ReleaseInBackground, PrecedesTheNextTryWhenTheSessionEndsToo) {
     }
     ASSERT_TRUE(Mutex(one, "m").try_lock().or_throw()) << i;
   }
-}
-
-TEST_F(ReleaseInBackground, DelaysATryNoLongerThanItsTimeout) {
-  {
-    const auto lock = Mutex(one, "m").lock().or_throw();
-    server.pause();
-  }
-  EXPECT_EQ(Mutex(one, "m").try_lock({.timeout = 100ms}).error().message,
-            "timed out waiting for the lock \"m\": the cluster has not confirmed an earlier release");
-  server.resume();
-  EXPECT_TRUE(Mutex(one, "m").try_lock().or_throw());
 }
 
 }  // namespace

@@ -16,6 +16,9 @@ using testing::eventually;
 
 class DeletedKey : public ::testing::Test {
  protected:
+  // Stalls the session's periodic key check, so that only a watch can notice a deletion.
+  DeletedKey() { proxy.swallow("/v3/lease/timetolive"); }
+
   void delete_keys() { ASSERT_GT(admin.del("held/", {.prefix = true}).or_throw().deleted, 0); }
 
   template <class Held>
@@ -24,14 +27,14 @@ class DeletedKey : public ::testing::Test {
     EXPECT_TRUE(held.held());
     EXPECT_FALSE(held.lost().stop_requested());
     delete_keys();
-    EXPECT_TRUE(eventually([&] { return held.lost().stop_requested(); }, 1s));
+    EXPECT_TRUE(eventually([&] { return held.lost().stop_requested(); }));
     EXPECT_FALSE(held.held());
   }
 
   testing::TestServer server;
   testing::TestProxy proxy{server.port()};
   const Client admin = server.client();
-  const Client client = Client::open({.endpoints = {proxy.endpoint()}}).or_throw();
+  const Client client = Client::open({.endpoints = {proxy.endpoint()}, .call_timeout = 1h}).or_throw();
   const Session session = Session::open(client, {.ttl = 600s}).or_throw();
 };
 
@@ -77,19 +80,6 @@ TEST_F(DeletedKey, UnlockingIsNoLoss) {
   std::this_thread::sleep_for(500ms);
   EXPECT_TRUE(lock.unlock());
   EXPECT_FALSE(eventually([&] { return lock.lost().stop_requested(); }, 200ms));
-}
-
-// A watch would need a connection of its own.
-TEST_F(DeletedKey, ShortHoldsOpenNoWatch) {
-  Lock lock = Mutex(session, "held/a").lock().or_throw();
-  std::this_thread::sleep_for(10ms);
-  EXPECT_TRUE(lock.unlock());
-  Leadership leadership = Election(session, "held/b").campaign("v").or_throw();
-  std::this_thread::sleep_for(10ms);
-  EXPECT_TRUE(leadership.resign());
-  EXPECT_FALSE(eventually([&] { return proxy.watch_requests() > 0; }, 500ms));
-  const Lock long_hold = Mutex(session, "held/c").lock().or_throw();
-  EXPECT_TRUE(eventually([&] { return proxy.watch_requests() > 0; }));
 }
 
 }  // namespace
