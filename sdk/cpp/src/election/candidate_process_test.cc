@@ -95,7 +95,7 @@ TEST(Candidate, ReturningResignsAndStandsAgain) {
   second.wait_ready({.timeout = 5s}).or_throw();
   one.go_back();
   ASSERT_GT(two.wait_for(1), one.wait_for(1));
-  ASSERT_TRUE(told.wait_for(CandidateState::kWaiting));
+  ASSERT_TRUE(eventually([&] { return told.states().size() == 4; }));  // it is in the queue again
   EXPECT_EQ(one.count(), 1u);
   two.go_back();
   EXPECT_GT(one.wait_for(2), two.wait_for(1));

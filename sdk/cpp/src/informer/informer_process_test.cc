@@ -201,9 +201,9 @@ TEST(Informer, LooksAgainWhenAskedToAndAtEachResync) {
   };
   {
     auto informer = Numbers::open(client, again).or_throw();
-    ASSERT_TRUE(told.wait([&] { return told.count("n/a", 1) >= 5; }));
-    EXPECT_EQ(told.count("n/b", 2), 1);
+    ASSERT_TRUE(told.wait([&] { return told.count("n/a", 1) >= 5 && told.state.contains("n/b"); }));
   }
+  EXPECT_EQ(told.count("n/b", 2), 1);
   ReconcileLog synced;
   auto resync = options(synced);
   resync.resync = 50ms;
