@@ -11,8 +11,10 @@
 
 #include "conclave/election.h"
 #include "conclave/mutex.h"
+#include "conclave/text.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave::election_test {
@@ -206,15 +208,18 @@ TEST(Leadership, ProclaimsWithoutANewTerm) {
 
 TEST(Leadership, ProclaimsAgainAfterOneThatWasNeverAnswered) {
   TestServer server;
-  const Client client = server.client();
+  TestProxy proxy(server.port());
+  const Client client = Client::open({.endpoints = {proxy.endpoint()}}).or_throw();
   const auto session = Session::open(client, {.ttl = 60s}).or_throw();
   const Election election(session, "e");
   auto mine = election.campaign("one").or_throw();
   server.pause();
-  const auto late = mine.proclaim("two", {.timeout = 300ms});
-  ASSERT_FALSE(late);
-  EXPECT_EQ(late.error().code, Code::kDeadlineExceeded);
-  EXPECT_EQ(late.error().outcome, Outcome::kMayHaveHappened);
+  const std::string value = '"' + base64_encode("two") + '"';
+  proxy.rewrite(value, value);  // only counts the request
+  const Error late = testing::time_out_when([&] { return proxy.rewritten() > 0; },
+                                            [&](const CallOptions& call) { return mine.proclaim("two", call); });
+  EXPECT_EQ(late.code, Code::kDeadlineExceeded);
+  EXPECT_EQ(late.outcome, Outcome::kMayHaveHappened);
   server.resume();
   mine.proclaim("three").or_throw();
   EXPECT_EQ(election.leader().or_throw()->value, "three");
@@ -262,12 +267,12 @@ TEST(Election, LeavesNoKeyBehindWhenACampaignEnds) {
   TestServer server;
   const Client client = server.client();
   const auto one = Session::open(client).or_throw();
-  const auto two = Session::open(client).or_throw();
+  const testing::TimeoutClient other(server);
+  const Session& two = other.session();
   const auto mine = Election(one, "e").campaign("one").or_throw();
-  const auto late = Election(two, "e").campaign("two", {.timeout = 200ms});
-  ASSERT_FALSE(late);
-  EXPECT_EQ(late.error().code, Code::kDeadlineExceeded);
-  EXPECT_EQ(late.error().outcome, Outcome::kNothingHappened);
+  const Error late = other.time_out([&](const CallOptions& call) { return Election(two, "e").campaign("two", call); });
+  EXPECT_EQ(late.code, Code::kDeadlineExceeded);
+  EXPECT_EQ(late.outcome, Outcome::kNothingHappened);
   EXPECT_TRUE(keys_become(client, "e/", 1));
   std::stop_source stop;
   auto waiting =

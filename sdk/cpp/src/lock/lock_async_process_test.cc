@@ -14,6 +14,7 @@
 #include "conclave/async.h"
 #include "lock/claim.h"
 #include "support/test_server.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave::lock_async_test {
@@ -111,8 +112,9 @@ TEST_F(LockAsync, LeavesNoKeyWhenCancelledTimedOutOrDiscarded) {
   stop.request_stop();
   EXPECT_EQ(waiting.get().error().code, Code::kCancelled);
   EXPECT_EQ(lock_async(mutex, {.stop = stop.get_token()}).get().error().code, Code::kCancelled);
-  for (const auto timeout : {0ms, 100ms}) {
-    const Error late = lock_async(mutex, {.timeout = timeout}).get().error();
+  const testing::TimeoutClient other(server);
+  const auto wait = [&](const CallOptions& call) { return lock_async(Mutex(other.session(), "l"), call).get(); };
+  for (const Error& late : {wait({.timeout = 0ms}).error(), other.time_out(wait)}) {
     EXPECT_EQ(late.code, Code::kDeadlineExceeded);
     EXPECT_EQ(late.outcome, Outcome::kNothingHappened);
   }

@@ -11,6 +11,7 @@
 #include "conclave/multi_mutex.h"
 #include "support/test_log.h"
 #include "support/test_server.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave::lock_diagnostics_test {
@@ -103,7 +104,8 @@ TEST_F(LockDiagnostics, MetricsCountWaitsByResultAndHoldsAtTheirRelease) {
   auto held = MultiMutex(other_, {"a", "b"}).lock().or_throw();
   const Mutex mutex{session_, "a"};
   EXPECT_FALSE(mutex.try_lock().or_throw());
-  EXPECT_FALSE(mutex.lock({.timeout = 100ms}));
+  testing::time_out_when([&] { return warnings_.count() > 0; },
+                         [&](const CallOptions& call) { return mutex.lock(call); });
   std::stop_source stop;
   auto cancelled = lock_async(mutex, {.stop = stop.get_token()});
   stop.request_stop();
@@ -111,7 +113,7 @@ TEST_F(LockDiagnostics, MetricsCountWaitsByResultAndHoldsAtTheirRelease) {
   for (const std::string result : {"acquired", "busy", "timeout", "failed"}) {
     EXPECT_EQ(metric(R"(wait_seconds_count{kind="mutex",result=")" + result + "\"}"), 1) << result;
   }
-  EXPECT_GE(metric(R"(wait_seconds_sum{kind="mutex",result="timeout"})"), 0.05);
+  EXPECT_GE(metric(R"(wait_seconds_sum{kind="mutex",result="timeout"})"), 3);
   EXPECT_EQ(metric(R"(hold_seconds_count{kind="mutex"})"), -1);
 
   held.unlock().or_throw();

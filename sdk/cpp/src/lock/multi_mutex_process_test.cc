@@ -8,6 +8,7 @@
 #include "conclave/multi_mutex.h"
 #include "conclave/mutex.h"
 #include "support/test_server.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave::multi_mutex_test {
@@ -51,9 +52,9 @@ TEST_F(MultiMutexes, HoldNoNameAfterFailingOnOne) {
   const Lock taken = Mutex(other_, "locks/b").lock().or_throw();
   EXPECT_FALSE(both_.try_lock().or_throw());
   EXPECT_TRUE(Mutex(other_, "locks/a").try_lock().or_throw());
-  const auto late = both_.lock({.timeout = 100ms});
-  ASSERT_FALSE(late);
-  EXPECT_EQ(late.error().code, Code::kDeadlineExceeded);
+  const testing::TimeoutClient late(server_);
+  const MultiMutex both(late.session(), {"locks/b", "locks/a"});
+  EXPECT_EQ(late.time_out([&](const CallOptions& call) { return both.lock(call); }).code, Code::kDeadlineExceeded);
   EXPECT_TRUE(keys_become(client_, "locks/", 1));
 }
 

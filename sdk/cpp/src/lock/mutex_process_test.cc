@@ -10,6 +10,7 @@
 #include "conclave/mutex.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave::mutex_test {
@@ -155,12 +156,12 @@ TEST(Mutex, LeavesNoKeyBehindWhenAWaitEnds) {
   TestServer server;
   const Client client = server.client();
   const auto one = Session::open(client).or_throw();
-  const auto two = Session::open(client).or_throw();
+  const testing::TimeoutClient other(server);
+  const Session& two = other.session();
   auto held = Mutex(one, "l").lock().or_throw();
-  const auto late = Mutex(two, "l").lock({.timeout = 200ms});
-  ASSERT_FALSE(late);
-  EXPECT_EQ(late.error().code, Code::kDeadlineExceeded);
-  EXPECT_EQ(late.error().outcome, Outcome::kNothingHappened);
+  const Error late = other.time_out([&](const CallOptions& call) { return Mutex(two, "l").lock(call); });
+  EXPECT_EQ(late.code, Code::kDeadlineExceeded);
+  EXPECT_EQ(late.outcome, Outcome::kNothingHappened);
   await_keys(client, "l/", 1);
   std::stop_source stop;
   auto waiting = std::async(std::launch::async, [&] { return Mutex(two, "l").lock({.stop = stop.get_token()}); });

@@ -10,6 +10,7 @@
 #include "conclave/semaphore.h"
 #include "conclave/shared_mutex.h"
 #include "support/test_server.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave::shared_mutex_test {
@@ -85,9 +86,11 @@ TEST_F(SharedMutexTest, ServesAWriterBeforeReadersThatCameLater) {
 
 TEST_F(SharedMutexTest, LeavesNothingBehindAndNamesAMutexOfTheSameName) {
   const auto one = session();
-  const auto two = session();
+  const testing::TimeoutClient waiter(server);
+  const Session& two = waiter.session();
   auto reading = SharedMutex(one, "l").lock_shared().or_throw();
-  EXPECT_EQ(SharedMutex(two, "l").lock({.timeout = 200ms}).error().code, Code::kDeadlineExceeded);
+  const Error late = waiter.time_out([&](const CallOptions& call) { return SharedMutex(two, "l").lock(call); });
+  EXPECT_EQ(late.code, Code::kDeadlineExceeded);
   ASSERT_TRUE(keys_become(client, "l/", 1));
   auto other = Mutex(one, "m").lock().or_throw();
   const auto refused = SharedMutex(two, "m").lock({.timeout = 10s});
@@ -177,10 +180,11 @@ TEST_F(SemaphoreTest, RefusesAnotherLimitAndGivesUpInTime) {
   ASSERT_FALSE(other);
   EXPECT_EQ(other.error().code, Code::kFailedPrecondition);
   EXPECT_EQ(Semaphore(own, "s", 0).acquire().error().code, Code::kInvalidArgument);
-  const auto late = Semaphore(own, "s", 1).acquire({.timeout = 200ms});
-  ASSERT_FALSE(late);
-  EXPECT_EQ(late.error().code, Code::kDeadlineExceeded);
-  EXPECT_EQ(late.error().outcome, Outcome::kNothingHappened);
+  const testing::TimeoutClient waiter(server);
+  const Semaphore semaphore(waiter.session(), "s", 1);
+  const Error late = waiter.time_out([&](const CallOptions& call) { return semaphore.acquire(call); });
+  EXPECT_EQ(late.code, Code::kDeadlineExceeded);
+  EXPECT_EQ(late.outcome, Outcome::kNothingHappened);
   ASSERT_TRUE(keys_become(client, "s/holders/", 1));
   EXPECT_TRUE(held.held());
 }

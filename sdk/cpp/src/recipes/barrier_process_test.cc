@@ -8,6 +8,7 @@
 
 #include "conclave/barrier.h"
 #include "support/test_server.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave::barrier_test {
@@ -33,7 +34,9 @@ TEST_F(BarrierTest, KeepsAllWaitingUntilItIsReleased) {
   barrier.wait().or_throw();  // nobody holds it
   barrier.hold().or_throw();
   EXPECT_EQ(barrier.hold().error().code, Code::kAlreadyExists);
-  EXPECT_EQ(barrier.wait({.timeout = 100ms}).error().code, Code::kDeadlineExceeded);
+  const testing::TimeoutClient other(server);
+  const Error late = other.time_out([&](const CallOptions& call) { return Barrier(other.client(), "b").wait(call); });
+  EXPECT_EQ(late.code, Code::kDeadlineExceeded);
   std::vector<std::future<Status>> waiting;
   for (int i = 0; i < 3; ++i)
     waiting.push_back(std::async(std::launch::async, [&] { return barrier.wait({.timeout = 60s}); }));

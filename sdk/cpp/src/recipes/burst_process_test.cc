@@ -17,6 +17,7 @@
 #include "support/bursts.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave::burst_test {
@@ -113,7 +114,10 @@ TEST(Bursts, KeepTheLimitOfALargeSemaphoreAndFewWaitersInTheCluster) {
   while (held.size() < kLimit - 1) held.push_back(semaphore.acquire().or_throw());
   held.push_back(semaphore.try_acquire().or_throw().value());
   EXPECT_FALSE(semaphore.try_acquire().or_throw());
-  EXPECT_EQ(semaphore.acquire({.timeout = 200ms}).error().code, Code::kDeadlineExceeded);
+  const testing::TimeoutClient other(server);
+  const Semaphore full(other.session(), "semaphore", kLimit);
+  EXPECT_EQ(other.time_out([&](const CallOptions& call) { return full.acquire(call); }).code, Code::kDeadlineExceeded);
+  ASSERT_EQ(full.contenders().or_throw().size(), kLimit);
 
   for (int i = 0; i < kWaiters; ++i)
     nonblocking::acquire(semaphore, {}, [&crowd](Result<Lock> permit) {

@@ -15,6 +15,7 @@
 #include "conclave/queue.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave::queue_test {
@@ -27,15 +28,15 @@ using testing::TestServer;
 
 TEST(Queue, GivesItemsInTheOrderOfArrivalAndWaitsForTheNext) {
   TestServer server;
-  const Client client = server.client();
+  const testing::TimeoutClient consumer(server);
+  const Client& client = consumer.client();
   const Queue queue(client, "q");
   EXPECT_FALSE(queue.try_pop().or_throw().has_value());
   for (const char* item : {"c", "a", "b"}) queue.push(item).or_throw();
   for (const char* item : {"c", "a", "b"}) EXPECT_EQ(queue.pop().or_throw(), item);
-  const auto empty = queue.pop({.timeout = 100ms});
-  ASSERT_FALSE(empty);
-  EXPECT_EQ(empty.error().code, Code::kDeadlineExceeded);
-  EXPECT_EQ(empty.error().outcome, Outcome::kNothingHappened);
+  const Error empty = consumer.time_out([&](const CallOptions& call) { return queue.pop(call); });
+  EXPECT_EQ(empty.code, Code::kDeadlineExceeded);
+  EXPECT_EQ(empty.outcome, Outcome::kNothingHappened);
   auto waiting = std::async(std::launch::async, [&] { return queue.pop({.timeout = 60s}); });
   EXPECT_EQ(waiting.wait_for(50ms), std::future_status::timeout);
   queue.push("late").or_throw();
