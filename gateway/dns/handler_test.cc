@@ -110,6 +110,12 @@ class DnsHandler : public ::testing::Test {
     catalog = std::make_shared<Catalog>(snapshot, catalog.get());
   }
 
+  // Caches a host, so that a test does not depend on its lookup finishing within kMaxLookupWait.
+  void cache(const std::string& name, serve::Resolver::Result result) {
+    fake->set(name, std::move(result));
+    EXPECT_TRUE(eventually([&] { return hosts.find(name, Clock::now()).known; }));
+  }
+
   Packet send(const std::string& query, Transport transport = Transport::kUdp) {
     std::string_view bytes;
     EXPECT_TRUE(eventually([&] {
@@ -249,7 +255,7 @@ TEST_F(DnsHandler, SrvWeightsAreAsSmallAsTheClientAllows) {
 }
 
 TEST_F(DnsHandler, HostNamesBecomeAddresses) {
-  fake->set("a.example", {{"::1", "10.0.0.3", "10.0.0.2"}});
+  cache("a.example", {{"::1", "10.0.0.3", "10.0.0.2"}});
   set("db", {{.address = "a.example"},
              {.address = "10.0.0.1"},
              {.address = "Unknown.example."},
@@ -266,7 +272,7 @@ TEST_F(DnsHandler, HostNamesBecomeAddresses) {
 }
 
 TEST_F(DnsHandler, OnlyTheAddrFormReplacesHostNamesInTargets) {
-  for (const char* name : {"a.example", "b.example"}) fake->set(name, {{"10.0.0.1", "10.0.0.2"}});
+  for (const char* name : {"a.example", "b.example"}) cache(name, {{"10.0.0.1", "10.0.0.2"}});
   set("db.eu", {{.address = "a.example"}, {.address = "b.example"}, {.address = "unknown"}});
   EXPECT_THAT(records_of(ldns_pkt_additional(send(encode_query("_db.eu._tcp.service.conclave", "SRV")).get())),
               UnorderedElementsAre("a.example. 7 IN A 10.0.0.1", "b.example. 7 IN A 10.0.0.1"));
@@ -294,7 +300,7 @@ TEST_F(DnsHandler, DoesNotLookUpNamesInItsOwnDomain) {
 
 TEST_F(DnsHandler, ALateLookupAffectsOnlyItsInstance) {
   fake->set("slow", {{"10.0.0.2"}});
-  fake->set("fast", {{"10.0.0.1"}});
+  cache("fast", {{"10.0.0.1"}});
   set("db", {{.address = "slow"}});
   set("mixed", {{.address = "slow"}, {.address = "fast"}});
   const std::string query = encode_query("db.service.conclave", "A");
@@ -310,6 +316,19 @@ TEST_F(DnsHandler, ALateLookupAffectsOnlyItsInstance) {
   EXPECT_TRUE(
       eventually([&] { return records("db.service.conclave") == Strings{"db.service.conclave. 7 IN A 10.0.0.2"}; }));
   EXPECT_EQ(fake->lookups, 2);
+}
+
+TEST_F(DnsHandler, TheDurationOfABuildDoesNotDelayTheNext) {
+  set("db", {{.address = "slow"}});
+  ServiceNames names(hosts, ServiceNames::Targets::kHostNames);
+  const Clock::time_point before = Clock::now();
+  const Pool* pool = names.find(*catalog, "db", LDNS_RR_TYPE_SRV);  // takes long, because it starts a thread
+  const Clock::time_point after = Clock::now();
+  fake->released.Notify();
+  ASSERT_NE(pool, nullptr);
+  const auto lifetime = kLookupPollInterval + 2 * kRebuildDelayPerItem;
+  EXPECT_GE(pool->expiry, before + lifetime);
+  EXPECT_LE(pool->expiry, after + lifetime);
 }
 
 TEST_F(DnsHandler, CachedHostsFollowChangesAndOutlastResolverFailures) {

@@ -120,7 +120,7 @@ Pool ServiceNames::build_pool(const Service& service, const std::string& tag, ld
   set_srv_weights(pool, weights);
   if (type == LDNS_RR_TYPE_SRV) set_same_host_distances(pool.endpoints);
   std::partial_sum(weights.begin(), weights.end(), std::back_inserter(pool.cumulative_weights));
-  if (pool.expiry) *pool.expiry += 10 * (Clock::now() - start);  // limits the time spent on rebuilding a large pool
+  if (pool.expiry) *pool.expiry += kRebuildDelayPerItem * (service.list->instances.size() + pool.endpoints.size());
   return pool;
 }
 

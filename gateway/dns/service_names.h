@@ -4,6 +4,7 @@
 #include <absl/container/flat_hash_map.h>
 #include <absl/container/flat_hash_set.h>
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -18,6 +19,8 @@
 namespace gateway::dns {
 
 constexpr int kHaproxyWeightUnit = 256;  // HAProxy divides SRV weights by this, rounding up
+// Limits the time spent on rebuilding a large pool. A measured duration would also multiply any stall of the thread.
+constexpr std::chrono::microseconds kRebuildDelayPerItem{10};  // for each instance and each endpoint
 
 struct Endpoint {
   std::string host = {};  // the data of a record of `type`
