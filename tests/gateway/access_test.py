@@ -55,7 +55,7 @@ class Access(GatewayTest):
                                    ("", {"Authorization": "Basic " + base64.b64encode(secret.encode()).decode()})]:
                 response = self.gateway.get(ORDERS + query, **headers)
                 self.assertEqual((response.status, "password-of" in response.text), (status, False), (secret, response.text))
-        self.assertIn("status 403", self.gateway.log())
+        until(lambda: "status 403" in self.gateway.log())
         self.assertNotIn("password-of", self.gateway.log())
 
     def test_a_user_sees_only_what_it_may_read_although_bodies_are_cached(self):

@@ -80,7 +80,7 @@ class AddressReuse(Fleet):
             self.announce(service, host, Interval=interval)
         until(lambda: [self.addresses(service, "") for service in ("orders", "billing")] == [[B], [A]])
         self.expect_dns(orders=[B], billing=[A])
-        self.assertIn("has lost its address and port", self.gateway.log())
+        until(lambda: "has lost its address and port" in self.gateway.log())
 
     def test_swapped_addresses_after_a_crash(self):
         self.swap("1s", lambda: self.expect_dns(orders=[], billing=[]))

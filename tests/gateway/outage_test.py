@@ -71,7 +71,7 @@ class Outage(unittest.TestCase):
     def test_blocked_queries_leave_room_for_others_and_do_not_delay_the_exit(self):
         self.ctl.command[:0] = ["prlimit", "--nofile=100:100"]
         with Gateway(self.ctl) as gateway:
-            self.assertIn("only 50 HTTP connections", gateway.log())
+            until(lambda: "only 50 HTTP connections" in gateway.log())
             path = f"{ORDERS}&index={gateway.get(ORDERS).consul_index}"
             for _ in range(40):
                 connection = self.enterContext(socket.create_connection(("127.0.0.1", gateway.port)))

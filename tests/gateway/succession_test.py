@@ -55,7 +55,7 @@ class Succession(GatewayTest):
         self.assertEqual([self.register(OLD, "web"), self.send(OLD, "service/maintenance/web?enable=true"), self.register(NEW, "web")], [200] * 3)
         self.assertEqual(self.send(OLD, "service/deregister/web"), 409)
         until(lambda: self.listed("web?passing") == [("web", NEW, "passing")])
-        self.assertIn(f'replaces "web/web" at "{OLD}:80"', self.gateway.log())
+        until(lambda: f'replaces "web/web" at "{OLD}:80"' in self.gateway.log())
         self.assertEqual(self.register(OLD, "renamed", ID="web"), 200)
         until(lambda: self.listed("web") + self.listed("renamed") == [("web", OLD, "passing")])
         self.assertEqual([self.send(host, "service/deregister/web") for host in (NEW, OLD)], [409, 200])
