@@ -1,6 +1,5 @@
 """service list, show, watch, drain, undrain, weight and register."""
 import http.server
-import json
 import threading
 import unittest
 
@@ -48,14 +47,16 @@ class Service(ClusterTest):
         process = self.register("term", "--id=a", "--drain-time=100ms", "--", "sh", "-c", script, "sh", *self.ctl.command)
         read_until(process.stdout.fileno(), b"up\n")
         read_until(process.stderr.fileno(), b"term: registered")
-        (registered,) = self.ctl.json("get", "/services/term/a")["kvs"]
-        watch = self.ctl.start(self, "watch", "/services/term/a", "--rev", registered["mod_revision"] + 1)
-        self.ctl("put", "unrelated", "")  # the expiring leases of other cases also advance the revision
         process.terminate()
         self.assertEqual((process.communicate(timeout=TIMEOUT)[0], process.returncode), (b"stopped\n", 0))
-        first, _, record, second, *_ = read_until(watch.stdout.fileno(), b"DELETE\n").decode().splitlines()
-        self.assertEqual((first, second), ("PUT", "DELETE"))
-        self.assertTrue(json.loads(record)["draining"])
+
+    def test_the_command_keeps_running_while_the_instance_is_draining(self):
+        process = self.register("drains", "--drain-time=1h", "--", "cat")
+        read_until(process.stderr.fileno(), b"drains: registered")
+        process.terminate()
+        self.instance("drains", draining=True)
+        self.assertEqual((process.communicate(b"served", TIMEOUT)[0], process.returncode), (b"served", 0))
+        self.assertIn("has no instances", self.ctl.fails(1, "service", "show", "drains"))
 
     def test_http_and_tcp_checks(self):
         port = reserve_port()
