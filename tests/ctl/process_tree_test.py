@@ -131,12 +131,12 @@ class Tree(ClusterTest):
         for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1):
             process.send_signal(number)
             read_until(process.stdout.fileno(), b"caught\n")
-        self.assertIn(stat(worker)[0], "SRD")
+        self.assertIn(stat(worker)[0], "SRDt")
 
     def test_command_that_completes_may_leave_a_daemon(self):
         process, worker = self.start(self.lock("0s"), "sleep 200 & echo $!")
         self.assertEqual(process.wait(TIMEOUT), 0)
-        self.assertIn(stat(worker)[0], "SRD")
+        self.assertIn(stat(worker)[0], "SRDt")
 
     def test_sigterm_to_the_group_drains_first_and_arrives_once(self):
         get = shlex.join([*self.ctl.command, "get", "/services/group/a"])
