@@ -104,6 +104,8 @@ def order_lock(world):
 
 def leader_election(world):
     with Programs(world, ["leader_election", "carla"], ["leader_election", "dora"]) as schedulers:
+        for name in ("carla", "dora"):
+            schedulers.says(f"^{name} sees: leader")  # it handles SIGTERM by then
         schedulers.says(r": job 2, fencing token")
         schedulers.stop()
 
