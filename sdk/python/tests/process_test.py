@@ -24,8 +24,9 @@ def finishes(process, code=0):
 def test_ctrl_c_ends_a_wait(script, other, wait):
     with other.lock("held"):
         process = script(f"""
-            threading.Timer(0.5, os.kill, (os.getpid(), signal.SIGINT)).start()
             try:
+                # A signal that reaches another thread would not end time.sleep() or the wait of an event loop.
+                threading.Timer(0.5, signal.pthread_kill, (threading.get_ident(), signal.SIGINT)).start()
                 {wait}
             except KeyboardInterrupt:
                 print(client.put("after", "interrupt") > 0)
