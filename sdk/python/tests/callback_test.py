@@ -105,12 +105,13 @@ def test_a_signal_during_the_first_callbacks_ends_the_program(script, handler, o
 def test_a_config_outlives_the_loop_of_its_callback(script):
     process = script("""
         import asyncio
-        loop, called = asyncio.new_event_loop(), threading.Event()
-        config = loop.run_until_complete(AsyncClient(timeout=30).config(
-            "app/", parse=dict, on_change=lambda _: called.set() or asyncio.sleep(600)))
+        loop, running = asyncio.new_event_loop(), asyncio.Event()
+        async def changed(_):
+            running.set()
+            await asyncio.sleep(600)
+        config = loop.run_until_complete(AsyncClient(timeout=30).config("app/", parse=dict, on_change=changed))
         client.put("app/k", "1")
-        called.wait()
-        loop.run_until_complete(asyncio.sleep(0.1))
+        loop.run_until_complete(running.wait())
         loop.close()
         client.put("app/k", "2")
         while config.value != {"k": "2"}:

@@ -106,7 +106,7 @@ def test_starting_during_an_outage(client, server, tmp_path):
     cache.write_text(saved)
     server.kill()
     with Client(timeout=0.5) as late:
-        assert [i.id for i in late.discover("orders", cache_file=cache).instances] == ["cached"]
+        assert [i.id for i in late.discover("orders", cache_file=cache, timeout=30).instances] == ["cached"]
         with pytest.raises(DeadlineExceeded) as kept:  # its traceback must not keep the registration alive
             late.register("orders", "127.0.0.1", 2, id="failed")
         patient = late.register("orders", "127.0.0.1", 3, id="patient", wait=False)
