@@ -24,8 +24,10 @@ static void on_instances(const conclave_instances* now, void* user) {
 }
 
 static conclave_health check_until_released(char* reason, size_t reason_size, void* user) {
+  struct health* health = user;
+  told_say(health->asked, 1);
   snprintf(reason, reason_size, "released");
-  told_wait(user, 1);
+  told_wait(health->state, 1);
   return CONCLAVE_HEALTH_PASSING;
 }
 
@@ -33,13 +35,14 @@ void health_check_timeout(const char* endpoint) {
   conclave_error error;
   conclave_client* client = client_of(endpoint);
   told* release = told_new();
+  struct health health = {told_new(), release};
   conclave_registration* self = NULL;
   conclave_service_options what = CONCLAVE_SERVICE_OPTIONS_INIT;
   what.service = CONCLAVE_STR("orders");
   what.address = CONCLAVE_STR("10.0.0.7");
   what.port = 8080;
   what.check = check_until_released;
-  what.user = release;
+  what.user = &health;
   what.check_timeout_ms = -2;
   CHECK(conclave_register(client, &what, &self, &error) == CONCLAVE_INVALID_ARGUMENT);
   CHECK(strstr(error.message, "health.timeout") != NULL);
@@ -47,6 +50,7 @@ void health_check_timeout(const char* endpoint) {
   what.check_timeout_ms = 50;
   OK(conclave_register(client, &what, &self, &error));
   OK(conclave_registration_wait_ready(self, LIMIT_MS / 2, &error)); /* the timeout is the first result */
+  told_wait(health.asked, 1);
   CHECK(conclave_registration_close(self, 200, &error) == CONCLAVE_DEADLINE_EXCEEDED);
   told_say(release, 1);
   OK(conclave_registration_close(self, LIMIT_MS, &error));
@@ -65,6 +69,7 @@ void health_check_timeout(const char* endpoint) {
   OK(conclave_register(client, &what, &self, &error));
   conclave_registration_free(self);
   conclave_client_free(client);
+  told_free(health.asked);
   told_free(release);
 }
 
