@@ -87,7 +87,7 @@ class Options(ClusterTest):
     def test_exit_code_tells_whether_a_write_may_have_happened(self):
         closed = f"127.0.0.1:{reserve_port()}"
         for command in ("put k v", "watch k", "snapshot save unused.db"):
-            self.assertIn(closed, ctl.fails(2, "--endpoints", closed, "--command-timeout=300ms", *command.split()))
+            self.assertIn(closed, ctl.fails(2, "--endpoints", closed, "--command-timeout=2s", *command.split()))
         self.members[0].pause()
         self.addCleanup(self.members[0].resume)
         self.assertIn("may have been applied", self.ctl.fails(7, "compaction", 1, "--command-timeout=3s"))

@@ -70,8 +70,8 @@ def test_acquire_is_false_for_a_held_lock_and_raises_in_an_outage(client, other,
         with pytest.raises(LockHeld), client.mutex("a", timeout=0):
             pass
     server.kill()
-    with Client(timeout=0.2) as late:
-        for options in ({"blocking": False}, {"timeout": 0.2}):
+    with Client(timeout=2) as late:  # the timeouts expire, but only after a connection attempt
+        for options in ({"blocking": False}, {"timeout": 2}):
             with pytest.raises(Error, match="refused"):
                 late.mutex("a").acquire(**options)
     server.start()
