@@ -59,7 +59,7 @@ class Quotes(unittest.TestCase):
         self.calls.clear()
         for port in self.ports[:3]:
             self.servers[port].kill()
-        for _ in range(20):
+        while self.calls["all"] < 2000:  # takes at least 20 s
             self.next_second()
         print(f"three of five killed: {dict(self.calls)}")
         self.assertLess(self.calls["failed"], self.calls["all"] / 100)
