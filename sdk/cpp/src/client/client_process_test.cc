@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <future>
 #include <thread>
@@ -10,12 +11,18 @@
 #include "conclave/client.h"
 #include "conclave/range_pager.h"
 #include "conclave/session.h"
+#include "conclave/text.h"
+#include "faults/expire_when.h"
+#include "support/test_proxy.h"
 #include "support/test_server.h"
+#include "support/test_wait.h"
 
 namespace conclave::client_test {
 namespace {
 
 using namespace std::chrono_literals;
+using testing::eventually;
+using testing::expire_when;
 using testing::TestServer;
 
 TEST(Client, PutsGetsAndDeletesAnyBytes) {
@@ -190,7 +197,7 @@ TEST(Client, WritesAgainAfterTheServerRestarted) {
   const Client client = server.client();
   (void)client.put("k", "1").or_throw();
   server.kill();
-  const auto down = client.put("k", "2", {.call = {.timeout = 300ms}});
+  const auto down = testing::put_until_refused(client);
   ASSERT_FALSE(down);
   EXPECT_EQ(down.error().code, Code::kUnavailable);
   server.start();
@@ -202,32 +209,30 @@ TEST(Client, WaitsForAServerThatIsDownAsLongAsItMay) {
   TestServer server;
   const Client client = server.client();
   server.kill();
-  for (int i = 0; i < 30; ++i) {  // more than a budget of retries would allow
-    EXPECT_EQ(client.get("k", {.call = {.timeout = 60ms}}).error().code, Code::kUnavailable);
-  }
-  auto put = std::async(std::launch::async, [&client] { return client.put("k", "v", {.call = {.timeout = 20s}}); });
-  EXPECT_EQ(put.wait_for(300ms), std::future_status::timeout) << to_string(put.get().error());
+  while (internal::Access::core(client).budget().take(internal::BootClock::now())) continue;
+  auto put = std::async(std::launch::async, [&client] { return client.put("k", "v", {.call = {.timeout = 60s}}); });
+  EXPECT_TRUE(eventually([&] { return testing::attempt_failed(client); }));
+  EXPECT_EQ(put.wait_for(300ms), std::future_status::timeout) << "a refused connection needs no retry budget";
   server.start();
   EXPECT_TRUE(put.get());
 }
 
 TEST(Client, TellsThatAnUnansweredWriteMayHaveHappened) {
   TestServer server;
-  const Client client = server.client();
-  (void)client.put("k", "1").or_throw();
-  server.pause();
-  const auto start = std::chrono::steady_clock::now();
-  const auto put = client.put("k", "2", {.call = {.timeout = 300ms}});
-  const auto get = client.get("k", {.call = {.timeout = 300ms}});
-  const auto took = std::chrono::steady_clock::now() - start;
-  server.resume();
+  testing::TestProxy proxy(server.port());
+  const Client client = Client::open({.endpoints = {proxy.endpoint()}}).or_throw();
+  proxy.swallow(base64_encode("unanswered"));
+  const auto put = expire_when([&] { return proxy.swallowed() > 0; },
+                               [&](const CallOptions& call) { return client.put("k", "unanswered", {.call = call}); });
+  proxy.swallow(base64_encode("unread"));
+  const auto get = expire_when([&, before = proxy.swallowed()] { return proxy.swallowed() > before; },
+                               [&](const CallOptions& call) { return client.get("unread", {.call = call}); });
   ASSERT_FALSE(put);
   EXPECT_EQ(put.error().code, Code::kDeadlineExceeded);
   EXPECT_EQ(put.error().outcome, Outcome::kMayHaveHappened);
   ASSERT_FALSE(get);
   EXPECT_EQ(get.error().code, Code::kDeadlineExceeded);
   EXPECT_EQ(get.error().outcome, Outcome::kNothingHappened);
-  EXPECT_LT(took, 900ms);
 }
 
 TEST(Client, EndsACallWhenItIsStopped) {
@@ -307,14 +312,18 @@ TEST(ClientUpdate, StoresNothingWhenTheFunctionRefusesOrTheOthersNeverRest) {
   EXPECT_EQ(client.update("", one_more).error().code, Code::kInvalidArgument);
   EXPECT_EQ(client.update("k", one_more, {.call = {.timeout = 0ms}}).error().code, Code::kDeadlineExceeded);
 
-  const auto late = client.update("k",
-                                  [&](const auto&) -> Result<std::string> {
-                                    (void)client.put("k", "theirs").or_throw();
-                                    return "ours";
-                                  },
-                                  {.call = {.timeout = 500ms}});
+  ClientOptions slow = server.options();
+  slow.on_call = [](const CallReport& report) {
+    if (report.method == "kv/txn") internal::move_clock(20min);
+  };
+  const auto conflict = [&](const auto&) -> Result<std::string> {
+    (void)client.put("k", "theirs").or_throw();
+    return "ours";
+  };
+  const auto late = Client::open(slow).or_throw().update("k", conflict, {.call = {.timeout = 1h}});
   ASSERT_FALSE(late);
   EXPECT_EQ(late.error().code, Code::kDeadlineExceeded);
+  EXPECT_EQ(late.error().message, "k: concurrent writes conflicted with all 3 attempts; nothing was stored");
   EXPECT_EQ(client.get("k").or_throw()->value, "theirs");
 
   std::stop_source source;
@@ -342,17 +351,16 @@ TEST(ClientUpdate, KeepsTheLeaseUnlessTold) {
 
 TEST(ClientUpdate, TellsThatAnUnansweredStoreMayHaveHappened) {
   TestServer server;
-  const Client client = server.client();
-  (void)client.put("other", "").or_throw();  // registers
+  testing::TestProxy proxy(server.port());
+  const Client client = Client::open({.endpoints = {proxy.endpoint()}}).or_throw();
+  proxy.swallow(base64_encode("unanswered"));
   int calls = 0;
-  const auto updated = client.update("k",
-                                     [&](const auto&) -> Result<std::string> {
-                                       ++calls;
-                                       server.pause();
-                                       return "v";
-                                     },
-                                     {.call = {.timeout = 300ms}});
-  server.resume();
+  const auto change = [&](const auto&) -> Result<std::string> {
+    ++calls;
+    return "unanswered";
+  };
+  const auto updated = expire_when([&] { return proxy.swallowed() > 0; },
+                                   [&](const CallOptions& call) { return client.update("k", change, {.call = call}); });
   ASSERT_FALSE(updated);
   EXPECT_EQ(updated.error().outcome, Outcome::kMayHaveHappened);
   EXPECT_EQ(calls, 1);
@@ -375,19 +383,21 @@ TEST(Client, EndsElsewhereWhenItsLastObjectGoesWithAnAnswer) {
   TestServer server;
   auto client = std::make_unique<Client>(server.client());
   const auto core = internal::Access::handle(*client)->core();
-  const auto busy = core->busy();  // something that the end of a client waits for
-  std::promise<std::chrono::nanoseconds> took;
+  core->tuning().farewell = 1h;
+  auto busy = core->busy();  // something that the end of a client waits for
+  const auto returned = std::make_shared<std::atomic<bool>>(false);
   server.pause();  // until the handler has the last object; a quick response would run it inside start()
   core->start(range_request(core->keys(), {.key = "a"}), {internal::Purpose::kApplication, internal::kNever},
-              [handle = internal::Access::handle(*client), &took](const Result<internal::Reply>& reply) mutable {
+              [handle = internal::Access::handle(*client), returned](const Result<internal::Reply>& reply) mutable {
                 EXPECT_TRUE(reply);
-                const auto begin = std::chrono::steady_clock::now();
                 handle = nullptr;
-                took.set_value(std::chrono::steady_clock::now() - begin);
+                *returned = true;
               });
   client = nullptr;
   server.resume();
-  EXPECT_LT(took.get_future().get(), 100ms);
+  EXPECT_TRUE(eventually([&] { return returned->load(); }));
+  busy = nullptr;
+  EXPECT_TRUE(eventually([&] { return core->ended(); }));
 }
 
 }  // namespace

@@ -10,13 +10,17 @@
 
 #include <chrono>
 #include <cstdlib>
+#include <future>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "client/calls/attempt_failure.h"
 #include "client/core.h"
 #include "client/members/endpoints.h"
+#include "conclave/async.h"
 #include "conclave/shutdown.h"
+#include "faults/expire_when.h"
 #include "support/test_log.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
@@ -126,12 +130,10 @@ TEST(ClientOptions, FollowMembersComesFromTheEnvironment) {
 TEST(Client, FailsUnavailableWhenNobodyAnswersInTime) {
   const Client client = Client::open({.endpoints = {"http://127.0.0.1:1", "http://127.0.0.1:2"}}).or_throw();
   EXPECT_EQ(client.state(), ConnectionState::kConnecting);
-  const auto start = std::chrono::steady_clock::now();
-  const auto put = client.put("k", "v", {.call = {.timeout = 300ms}});
+  const auto put = testing::put_until_refused(client);
   ASSERT_FALSE(put);
   EXPECT_EQ(put.error().code, Code::kUnavailable);
   EXPECT_EQ(put.error().outcome, Outcome::kNothingHappened);
-  EXPECT_LT(std::chrono::steady_clock::now() - start, 1s);
 }
 
 // Takes connections and a request on each, and hangs up.
@@ -168,13 +170,9 @@ class HangsUp {
 TEST(Client, StopsRepeatingWhenTheBudgetOfRetriesIsSpent) {
   const HangsUp server;
   const Client client = Client::open({.endpoints = {server.url()}}).or_throw();
-  bool spent = false;
-  for (int i = 0; i < 30 && !spent; ++i) {
-    const auto get = client.get("k", {.call = {.timeout = 200ms}});
-    ASSERT_FALSE(get);
-    spent = get.error().message.find("too many retries") != std::string::npos;
-  }
-  EXPECT_TRUE(spent);
+  std::vector<std::future<Result<std::optional<KeyValue>>>> gets(5);
+  for (auto& get : gets) get = get_async(client, "k", {.call = {.timeout = 30s}});
+  for (auto& get : gets) EXPECT_NE(get.get().error().message.find("too many retries"), std::string::npos);
 }
 
 TEST(Endpoints, KnowAReplacedClusterFromAStrayMember) {

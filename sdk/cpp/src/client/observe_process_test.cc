@@ -14,6 +14,7 @@
 #include "conclave/client.h"
 #include "conclave/session.h"
 #include "conclave/spdlog.h"
+#include "faults/expire_when.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
@@ -115,7 +116,7 @@ TEST(Observe, TellsTheStateOfTheConnection) {
   };
   EXPECT_TRUE(told(ConnectionState::kDegraded));  // without any call
   server.kill();
-  EXPECT_FALSE(client.get("k", {.call = {.timeout = 300ms}}));
+  EXPECT_FALSE(testing::put_until_refused(client));
   EXPECT_TRUE(told(ConnectionState::kConnecting));
   auto view = Access::core(client).connection().serving_from_cache();
   EXPECT_TRUE(told(ConnectionState::kServingFromCache));
