@@ -14,7 +14,9 @@
 #include "conclave/registry.h"
 #include "conclave/session.h"
 #include "conclave/watch.h"
+#include "faults/expire_when.h"
 #include "support/test_cluster.h"
+#include "support/test_wait.h"
 
 namespace conclave {
 namespace {
@@ -32,7 +34,7 @@ TEST(Cluster, KeepsEndpointsAndDataThroughStopAndKill) {
   (void)client.put("k", "1").or_throw();
   for (const bool ask : {true, false}) {
     ask ? cluster.stop() : cluster.kill();
-    const auto down = client.put("k", "2", {.call = {.timeout = 200ms}});
+    const auto down = testing::put_until_refused(client);
     ASSERT_FALSE(down);
     EXPECT_EQ(down.error().code, Code::kUnavailable);
     EXPECT_EQ(down.error().outcome, Outcome::kNothingHappened);  // refused, not cut off
@@ -52,18 +54,26 @@ TEST(Cluster, DoesNotPassTheClientsCertificateToItsServers) {
   EXPECT_EQ(cluster.log().find("_FILE"), std::string::npos) << cluster.log();
 }
 
+// A request can be sent, but gets neither a response nor an error.
+void expect_silence(const Client& client) {
+  const auto member = internal::Access::core(client).endpoints().member(0);
+  const auto request = member->get("/version", [](const internal::HttpReply&) {});
+  EXPECT_TRUE(testing::eventually([&] { return request->sent(); }));
+  std::this_thread::sleep_for(300ms);
+  EXPECT_TRUE(request->cancel());
+}
+
 TEST(Cluster, StandsStillAndSwallowsConnections) {
   Cluster cluster = start_cluster();
   const Client client = client_of(cluster);
-  const CallOptions brief{.timeout = 300ms};
   ASSERT_TRUE(client.get("k"));
   cluster.pause();
-  EXPECT_EQ(client.get("k", {.call = brief}).error().code, Code::kDeadlineExceeded);
+  expect_silence(client);
   cluster.resume();
   ASSERT_TRUE(client.get("k"));
   cluster.black_hole();
-  EXPECT_EQ(client.get("k", {.call = brief}).error().code, Code::kDeadlineExceeded);
-  EXPECT_EQ(client_of(cluster).get("k", {.call = brief}).error().code, Code::kDeadlineExceeded);
+  expect_silence(client);
+  expect_silence(client_of(cluster));
   cluster.heal();
   EXPECT_TRUE(client.get("k"));
 }
@@ -130,18 +140,18 @@ TEST(Clock, EndsASessionAndARegistrationThatSlept) {
   testing::Clock::advance(601s);
   EXPECT_FALSE(session.held());
   EXPECT_EQ(Mutex(session, "l").lock().error().code, Code::kAborted);
-  EXPECT_TRUE(session.lost().stop_requested()) << "a program that looks at lost() after the error would go round";
   const auto until = std::chrono::steady_clock::now() + 20s;
   const auto reached = [&](auto ready) {
     while (!ready() && std::chrono::steady_clock::now() < until) std::this_thread::sleep_for(5ms);
     return ready();
   };
+  EXPECT_TRUE(reached([&] { return session.lost().stop_requested(); }));
   EXPECT_TRUE(reached([&] {  // under another lease
     const auto now = client.get("/services/s/i");
     return now && *now && (*now)->lease != first;
   }));
   EXPECT_EQ(checks, 1);
-  testing::Clock::advance(3000s);
+  testing::Clock::advance(3600s);  // the interval may have begun after the first jump
   EXPECT_TRUE(reached([&] { return checks == 2; }));
 }
 

@@ -345,6 +345,17 @@ TEST(Scenario, AKeepaliveWhoseRepeatIsDeniedHasAnUnknownOutcome) {
   EXPECT_EQ(sim.journal.report.violation, "");
 }
 
+// Otherwise a program that retries until lost() fires would spin.
+TEST(Scenario, LostFiresBeforeACallReportsThatTheSessionExpiredDuringASuspend) {
+  play([](Simulation& sim, const Client& client) {
+    const auto session = conclave::Session::open(client, {.ttl = 10s}).or_throw();
+    sim.members->spend(11s);
+    ASSERT_FALSE(session.lost().stop_requested());
+    EXPECT_EQ(conclave::Mutex(session, "lock").lock().error().code, Code::kAborted);
+    EXPECT_TRUE(session.lost().stop_requested());
+  });
+}
+
 // A commit that writes the holder's key is sent without a marker, and changes the marker's version all the same.
 TEST(Scenario, ACommitDoesNotTakeAnEarlierOneWithoutAMarkerForItsOwn) {
   for (const bool late : {false, true}) {
