@@ -268,6 +268,7 @@ TEST_F(ConfigAdoption, SurvivesCorruptReleaseData) {
   EXPECT_TRUE(a.reaches("direct"));
   releases.publish(mode("three"));
   EXPECT_TRUE(reports(releases, "a", 3));
+  EXPECT_TRUE(soon([&] { return warnings.count() > 0; }));
   EXPECT_EQ(warnings.count(), 1);
 }
 

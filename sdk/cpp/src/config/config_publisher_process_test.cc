@@ -5,6 +5,7 @@
 
 #include "conclave/config_publisher.h"
 #include "support/test_server.h"
+#include "support/test_wait.h"
 
 namespace conclave::config_publisher_test {
 namespace {
@@ -178,6 +179,7 @@ TEST(ConfigPublisher, DeletesTheOthersAlsoWhileTheyCome) {
   });
   const ConfigMap set{{"a", "1"}, {"b", "2"}};
   std::size_t deleted = 0;
+  EXPECT_TRUE(testing::eventually([&] { return created > 1; }));  // the first key is stored
   for (int i = 0; i < 20; ++i) {
     const auto published = publisher.publish(set, {.remove_others = true, .call = {.timeout = 60s}}).or_throw();
     EXPECT_EQ(publisher.read({.revision = published.revision}).or_throw().values(), set);

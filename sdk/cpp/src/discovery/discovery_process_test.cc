@@ -229,7 +229,7 @@ TEST(Discovery, UsesTheCopyByItselfWhenNobodyWaits) {
   auto options = server.options();
   options.call_timeout = 300ms;
   {
-    const Client client = Client::open(options).or_throw();
+    const Client client = server.client();
     put_record(client, "kept");
     auto view = Discovery::open(client, {.service = "pay", .cache_file = folder.file()}).or_throw();
     ASSERT_TRUE(eventually([&] { return std::filesystem::exists(folder.file()); }));

@@ -111,8 +111,10 @@ TEST_F(HangingCheck, DelaysNoOtherOnceItIsOverdue) {
 
 // Checks of one registry may share an object that is not thread-safe.
 TEST_F(HangingCheck, RunsAloneUntilItIsOverdue) {
+  registry_.emplace(client_, RegistryOptions{.ttl = 1h});
   const Registration first = add_hanging(std::chrono::milliseconds::max());
-  const Registration second = registry_->add(service("b", 500ms)).or_throw();
+  const Registration second = registry_->add(service("b", 1min)).or_throw();
+  internal::move_clock(2min);
   EXPECT_FALSE(second.wait_ready({.timeout = 1s}));
   EXPECT_EQ(running_, 1);
   EXPECT_EQ(stored("a"), Health::passing());

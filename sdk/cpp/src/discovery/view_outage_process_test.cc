@@ -128,6 +128,7 @@ TEST(ViewOutage, RegistryReportsAndRetriesRefusedWrites) {
   ASSERT_TRUE(eventually(denied, 5s));
   allow(AuthAccess::kReadWrite);
   EXPECT_TRUE(testing::keys_become(auth.root, kKey, 0));
+  EXPECT_TRUE(eventually([&] { return logged.count() >= 2; }));
   EXPECT_EQ(logged.count(), 2);
 }
 
