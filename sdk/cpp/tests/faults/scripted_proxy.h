@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cerrno>
 #include <chrono>
 #include <functional>
 #include <string>
@@ -76,6 +77,7 @@ class ScriptedProxy {
     while (!complete(request)) {
       char buffer[4096];
       const ssize_t size = ::recv(peer, buffer, sizeof buffer, 0);
+      if (size < 0 && errno == EINTR) continue;  // with a timeout, recv() is not restarted after a stop
       if (size <= 0) return;
       request.append(buffer, static_cast<std::size_t>(size));
     }
@@ -88,8 +90,9 @@ class ScriptedProxy {
     const std::size_t at_once = text.size() - response.slow_bytes;
     (void)::send(peer, text.data(), at_once, MSG_NOSIGNAL);
     if (response.stalls) return;
+    auto due = std::chrono::steady_clock::now();
     for (const char byte : text.substr(at_once)) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(20));
+      std::this_thread::sleep_until(due += std::chrono::milliseconds(20));
       if (::send(peer, &byte, 1, MSG_NOSIGNAL) < 0) break;
     }
     ::shutdown(peer, SHUT_WR);
