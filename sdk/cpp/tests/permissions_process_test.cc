@@ -204,6 +204,8 @@ void hold_barrier(const Trial& run) {
 void wait_at_barrier(const Trial& run) {
   Barrier(run.root, run.name).hold().or_throw();
   expect_blocked(Barrier(run.user, run.name).wait(run.briefly()));
+  Barrier(run.root, run.name).release().or_throw();
+  Barrier(run.user, run.name).wait(run.call()).or_throw();  // the brief call may have expired before its read
 }
 
 void use_double_barrier(const Trial& run) {

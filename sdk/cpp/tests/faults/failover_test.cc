@@ -262,7 +262,8 @@ TEST(FailoverLog, NamesMembersAndCauseOncePerOutage) {
           {.endpoints = {a.url(), b.url()}, .call_timeout = 60s, .log = log_to_all({failure, recovery, marker, all})})
           .or_throw();
   internal::Core& core = internal::Access::core(client);
-  core.tuning().probe = 30s;  // a slow machine must not change the cause
+  core.tuning().probe = 30s;                                        // a slow machine must not change the cause
+  while (core.budget().take(internal::BootClock::now())) continue;  // so that no copy overtakes the probe
   core.endpoints().good(0);
   a.become(Mood::kLeaderless);
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(client.get("k"));

@@ -51,7 +51,14 @@ void expect_failover_in_time(const std::string& what, Steady::time_point fault) 
 
 class FollowerFault : public ::testing::Test, public ThreeMembers {};
 
-TEST_F(FollowerFault, ComparesNeverSeeStaleData) {
+TEST(PartitionedFollower, ComparesNeverSeeStaleData) {
+  // The follower must believe in its leader until the last check.
+  auto cluster = testing::Cluster::start(
+                     {.members = 3, .program = testing::server_program(), .flags = {"--election-timeout=4000"}})
+                     .or_throw();
+  const int leader = cluster.leader().or_throw();
+  const int follower = (leader + 1) % 3;
+  const Client majority = Client::open({.endpoints = {cluster.endpoint(leader)}, .call_timeout = kTimeout}).or_throw();
   const Client client = Client::open({.endpoints = {cluster.endpoint(follower)}}).or_throw();
   const Session session = Session::open(client, {.ttl = 60s}).or_throw();
   const Lock lock = Mutex(session, "held/lock").lock().or_throw();
@@ -115,7 +122,7 @@ TEST_F(FollowerFault, StateAndLagShowThatThereIsNoLeader) {
   for (const Watch& watch : watches) ASSERT_TRUE(eventually([&] { return watch.lag() > 2s; }));
   for (const Client& client : {all, one})
     EXPECT_TRUE(eventually([&] { return client.state() == ConnectionState::kConnecting; }));
-  EXPECT_GT(log.count(), 0);
+  EXPECT_TRUE(eventually([&] { return log.count() > 0; }));
 
   cluster.heal();
   ASSERT_TRUE(eventually([&] { return majority.put("x", "new", {.call = {.timeout = 1s}}).has_value(); }, kTimeout));

@@ -187,12 +187,20 @@ TEST(ProxyReply, BackgroundUnlockOutlastsARejection) {
 
 TEST(ProxyReply, WatchThatIsNeverConfirmedIsLoggedOnce) {
   for (const auto& [status, text] : {std::pair{0, "proxy_buffering off"}, {200, kMaintenance}, {502, kMaintenance}}) {
-    const ScriptedProxy proxy(status, kMaintenance);
+    std::atomic<int> streams = 0;
+    const ScriptedProxy proxy([&, response = Response{status, kMaintenance}](const std::string& request) {
+      streams += request.starts_with("POST /v3/watch") ? 1 : 0;
+      return response;
+    });
     const LogCounter log(text);
     const Client client = Client::open({.endpoints = {proxy.url()}, .log = log.sink()}).or_throw();
-    internal::Access::core(client).tuning().watch_create = 200ms;
+    internal::Access::core(client).tuning().watch_create = 1h;
     const Watch watch = Watch::open(client, {.key = "k"}).or_throw();
-    EXPECT_TRUE(eventually([&] { return proxy.requests() >= 4 && log.count() > 0; }));
+    for (int count = 1; count <= 4; ++count) {
+      ASSERT_TRUE(eventually([&] { return streams >= count; })) << status;
+      if (status == 0) internal::move_clock(1h);
+    }
+    EXPECT_TRUE(eventually([&] { return log.count() > 0; }));
     ASSERT_EQ(log.count(), 1) << status;
     const Status ready = watch.wait_ready({.timeout = 1ms});
     ASSERT_FALSE(ready);

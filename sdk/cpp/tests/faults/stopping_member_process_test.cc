@@ -39,6 +39,8 @@ using StoppingMemberInFallback = testing::InFallback<StoppingMember>;
 
 TEST_F(StoppingMember, IsLeftAtOnceByAWriteThatCanBeRepeated) {
   (void)client_.del("k").or_throw();  // registers
+  // The probe is due after this time, and a copy, which would take its place, after twice as long.
+  Access::core(client_).tuning().call_quiet = 2s;
   auto put = put_during_stop(20s);
   EXPECT_TRUE(eventually([&] { return Access::core(client_).endpoints().failing() != 0; }));
   server_.resume();
