@@ -17,14 +17,13 @@ set(CONCLAVE_CPU_BOUND RESOURCE_GROUPS cpu:1 COST 500)
 set(CONCLAVE_EXCLUSIVE RESOURCE_LOCK cluster COST 1000)
 
 # conclave_test(NAME SOURCES ... [DEPS ...] [LIBS ...] [LABELS ...] [TIMEOUT seconds] [PER_FILE prefix]
-#               [SERIAL Suite.Case ...] [STRESS Suite.Case ...])
+#               [STRESS Suite.Case ...])
 #
 # A GoogleTest program. With PER_FILE, each x_test.cc runs in its own process, as the test <prefix>x_test.
-# SERIAL cases assert tight real-time bounds. They run as the test NAME_serial, with no other test beside them.
-# STRESS cases have margins that a shared machine can miss. They run alone too, as NAME_stress, with the label stress.
+# STRESS cases have margins that a shared machine can miss. They run alone, as NAME_stress, with the label stress.
 # Without CONCLAVE_TESTS the target exists but is neither built nor run.
 function(conclave_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT;PER_FILE" "SOURCES;DEPS;LIBS;LABELS;SERIAL;STRESS" ${ARGN})
+  cmake_parse_arguments(ARG "" "TIMEOUT;PER_FILE" "SOURCES;DEPS;LIBS;LABELS;STRESS" ${ARGN})
   find_package(GTest REQUIRED)
   conclave_program(${name} SOURCES ${ARG_SOURCES} DEPS ${ARG_DEPS} LIBS ${ARG_LIBS} conclave_test_main GTest::gmock)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
@@ -58,17 +57,11 @@ function(conclave_test name)
   endif()
 
   set(tests "")
-  foreach(kind SERIAL STRESS)
-    if(ARG_${kind})
-      string(TOLOWER ${name}_${kind} test)
-      list(JOIN ARG_${kind} ":" cases)
-      add_test(NAME ${test} COMMAND ${command} --gtest_filter=${cases})
-      set_tests_properties(${test} PROPERTIES RUN_SERIAL ON COST 2000)
-      list(APPEND tests ${test})
-    endif()
-  endforeach()
-  if(tests)
-    string(JOIN ":" cases ${ARG_SERIAL} ${ARG_STRESS})
+  if(ARG_STRESS)
+    list(JOIN ARG_STRESS ":" cases)
+    add_test(NAME ${name}_stress COMMAND ${command} --gtest_filter=${cases})
+    set_tests_properties(${name}_stress PROPERTIES RUN_SERIAL ON COST 2000)
+    list(APPEND tests ${name}_stress)
     list(APPEND command --gtest_filter=-${cases})
   endif()
   if(ARG_PER_FILE)
