@@ -14,8 +14,8 @@
 #include "conclave/registry.h"
 #include "conclave/session.h"
 #include "conclave/watch.h"
-#include "faults/expire_when.h"
 #include "support/test_cluster.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave {

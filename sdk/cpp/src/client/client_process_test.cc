@@ -12,9 +12,9 @@
 #include "conclave/range_pager.h"
 #include "conclave/session.h"
 #include "conclave/text.h"
-#include "faults/expire_when.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave::client_test {

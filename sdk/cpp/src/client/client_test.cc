@@ -20,9 +20,9 @@
 #include "client/members/endpoints.h"
 #include "conclave/async.h"
 #include "conclave/shutdown.h"
-#include "faults/expire_when.h"
 #include "support/test_log.h"
 #include "support/test_server.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave {

@@ -14,8 +14,8 @@
 #include "conclave/client.h"
 #include "conclave/session.h"
 #include "conclave/spdlog.h"
-#include "faults/expire_when.h"
 #include "support/test_server.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave::observe_test {

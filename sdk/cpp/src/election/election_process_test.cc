@@ -216,10 +216,12 @@ TEST(Leadership, ProclaimsAgainAfterOneThatWasNeverAnswered) {
   server.pause();
   const std::string value = '"' + base64_encode("two") + '"';
   proxy.rewrite(value, value);  // only counts the request
-  const Error late = testing::time_out_when([&] { return proxy.rewritten() > 0; },
-                                            [&](const CallOptions& call) { return mine.proclaim("two", call); });
-  EXPECT_EQ(late.code, Code::kDeadlineExceeded);
-  EXPECT_EQ(late.outcome, Outcome::kMayHaveHappened);
+  const auto proclaim = [&](const CallOptions& call) { return mine.proclaim("two", call); };
+  const auto late =
+      testing::expire_when([&] { return proxy.rewritten() > 0; }, proclaim, testing::kTimeoutWithinSession);
+  ASSERT_FALSE(late);
+  EXPECT_EQ(late.error().code, Code::kDeadlineExceeded);
+  EXPECT_EQ(late.error().outcome, Outcome::kMayHaveHappened);
   server.resume();
   mine.proclaim("three").or_throw();
   EXPECT_EQ(election.leader().or_throw()->value, "three");

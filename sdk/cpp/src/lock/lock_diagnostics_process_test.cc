@@ -104,8 +104,8 @@ TEST_F(LockDiagnostics, MetricsCountWaitsByResultAndHoldsAtTheirRelease) {
   auto held = MultiMutex(other_, {"a", "b"}).lock().or_throw();
   const Mutex mutex{session_, "a"};
   EXPECT_FALSE(mutex.try_lock().or_throw());
-  testing::time_out_when([&] { return warnings_.count() > 0; },
-                         [&](const CallOptions& call) { return mutex.lock(call); });
+  const auto lock = [&](const CallOptions& call) { return mutex.lock(call); };
+  EXPECT_FALSE(testing::expire_when([&] { return warnings_.count() > 0; }, lock, testing::kTimeoutWithinSession));
   std::stop_source stop;
   auto cancelled = lock_async(mutex, {.stop = stop.get_token()});
   stop.request_stop();

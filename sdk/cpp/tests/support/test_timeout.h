@@ -6,7 +6,10 @@
 
 #include <chrono>
 #include <future>
+#include <stop_token>
+#include <utility>
 
+#include "client/core.h"
 #include "conclave/session.h"
 #include "runtime/clock.h"
 #include "support/test_proxy.h"
@@ -15,16 +18,31 @@
 
 namespace conclave::testing {
 
-// Runs `call` with a timeout, and moves the SDK's clock past that once `ready` returns true. Returns the call's error.
-template <class Ready, class Call>
-Error time_out_when(Ready ready, Call call) {
-  constexpr std::chrono::seconds kTimeout{3};  // sessions with the default TTL survive this jump
-  auto pending = std::async(std::launch::async, call, CallOptions{.timeout = kTimeout});
-  EXPECT_TRUE(eventually(ready));
-  internal::move_clock(kTimeout);
-  const auto result = pending.get();
-  EXPECT_FALSE(result);
-  return result ? Error{} : result.error();
+inline constexpr std::chrono::seconds kTimeoutWithinSession{3};  // a session with the default TTL survives this jump
+
+// Runs `call(CallOptions)` on another thread with `timeout`, and returns its result. Once `reached()` is true, which
+// must imply that the call has begun, it advances the SDK's clock by `timeout`.
+template <class Condition, class Call>
+auto expire_when(Condition reached, Call call, std::chrono::milliseconds timeout = std::chrono::hours(1)) {
+  std::stop_source stop;
+  auto result =
+      std::async(std::launch::async, std::move(call), CallOptions{.timeout = timeout, .stop = stop.get_token()});
+  EXPECT_TRUE(eventually(std::move(reached)));
+  internal::move_clock(timeout);
+  EXPECT_EQ(result.wait_for(std::chrono::seconds(10)), std::future_status::ready) << "the call outlasts its timeout";
+  stop.request_stop();
+  return result.get();
+}
+
+// Whether an attempt of a call has failed on the client's first endpoint since its last response.
+inline bool attempt_failed(const Client& client) {
+  return internal::Access::core(client).endpoints().last_error(0).has_value();
+}
+
+// A put that times out after its first endpoint has failed.
+inline Result<PutResult> put_until_refused(const Client& client) {
+  return expire_when([&] { return attempt_failed(client); },
+                     [&](const CallOptions& call) { return client.put("k", "refused", {.call = call}); });
 }
 
 // A client and a session for one recipe call that times out while it waits for a watch event.
@@ -38,7 +56,9 @@ class TimeoutClient {
   // `wait` must open the client's first watch.
   template <class Wait>
   Error time_out(Wait wait) const {
-    return time_out_when([this] { return proxy_.watch_requests() > 0; }, wait);
+    const auto result = expire_when([this] { return proxy_.watch_requests() > 0; }, wait, kTimeoutWithinSession);
+    EXPECT_FALSE(result);
+    return result ? Error{} : result.error();
   }
 
  private:
