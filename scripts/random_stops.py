@@ -13,6 +13,7 @@ import random
 import signal
 import subprocess
 import sys
+import threading
 import time
 from pathlib import Path
 
@@ -35,6 +36,7 @@ class Stopper:
         self.stop_seconds = stop_seconds
         self.gap_seconds = gap_seconds
         self.stops = 0
+        self.status: int | None = None  # of the command
         self.unrelated: set[int] = set()
         self.next_stop: dict[int, float] = {}  # by descendant
         self.resume_at: dict[int, float] = {}  # by attached thread
@@ -65,25 +67,24 @@ class Stopper:
             self.resume_at[thread] = time.monotonic() + self.stop_seconds
         self.stops += bool(attached)
 
-    def wait(self) -> dict[int, int]:
-        """Records the threads that have come to a stop. Returns the wait statuses of those that have ended."""
-        ended = {}
-        with contextlib.suppress(ChildProcessError):
-            while (event := os.waitpid(-1, os.WNOHANG | WAIT_ALL_THREADS))[0]:
-                thread, status = event
-                if os.WIFSTOPPED(status):
-                    # Without a ptrace event in the high bits, the thread was about to receive this signal.
-                    self.pending_signal[thread] = 0 if status >> 16 else os.WSTOPSIG(status)
-                else:
-                    ended[thread] = status
-        return ended
+    def reap(self, child: int) -> None:
+        """Collects wait statuses until `child` has ended. Needs its own thread, because attaching to a process that is
+        in exec() blocks until the process's other threads are reaped."""
+        while self.status is None:
+            thread, status = os.waitpid(-1, WAIT_ALL_THREADS)
+            if os.WIFSTOPPED(status):
+                # Without a ptrace event in the high bits, the thread was about to receive this signal.
+                self.pending_signal[thread] = 0 if status >> 16 else os.WSTOPSIG(status)
+            elif thread == child:
+                self.status = status
 
     def run(self, child: int) -> int:
         """Returns the wait status of `child` when it has ended."""
-        while child not in (ended := self.wait()):
+        threading.Thread(target=self.reap, args=(child,), daemon=True).start()
+        while self.status is None:
             now = time.monotonic()
             for thread in list(self.pending_signal):
-                if thread in ended or now >= self.resume_at.get(thread, now):
+                if now >= self.resume_at.get(thread, now):
                     ptrace(PTRACE_DETACH, thread, self.pending_signal.pop(thread))
                     self.resume_at.pop(thread, None)
             self.find_descendants(now)
@@ -93,7 +94,7 @@ class Stopper:
                         self.stop(pid)
                     self.next_stop[pid] = now + self.stop_seconds + TICK_SECONDS + self.gap()
             time.sleep(TICK_SECONDS)
-        return ended[child]
+        return self.status
 
 
 def seconds(text: str) -> float:
@@ -108,9 +109,10 @@ def main() -> int:
     parser.add_argument("--stop", type=seconds, default=0.1, help="length of a stop in seconds (default: %(default)s)")
     parser.add_argument("--gap", type=seconds, default=1.0,
                         help="mean time in seconds that a process runs between stops (default: %(default)s)")
-    parser.add_argument("command")
-    parser.add_argument("arguments", nargs=argparse.REMAINDER)
+    parser.add_argument("command", nargs=argparse.REMAINDER, help="the command and its arguments")
     options = parser.parse_args()
+    if not options.command:
+        parser.error("a command is required")
 
     with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as probe:
         if not ptrace(PTRACE_SEIZE, probe.pid):
@@ -118,10 +120,13 @@ def main() -> int:
             return 1
 
     libc.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)  # so that orphans remain descendants
-    child = os.posix_spawnp(options.command, [options.command, *options.arguments], os.environ,
-                            setsigdef=(signal.SIGPIPE, signal.SIGXFSZ))
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda received, _: os.kill(child, received))
+    try:
+        child = os.posix_spawnp(options.command[0], options.command, os.environ, setsigdef=(signal.SIGPIPE, signal.SIGXFSZ))
+    except OSError as error:
+        print(f"random_stops: cannot run {options.command[0]}: {error.strerror}", file=sys.stderr)
+        return 127
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the terminal sends it to the command too
+    signal.signal(signal.SIGTERM, lambda number, _: os.kill(child, number))
 
     stopper = Stopper(options.stop, options.gap)
     code = os.waitstatus_to_exitcode(stopper.run(child))

@@ -2,6 +2,7 @@
 import os
 import signal
 import subprocess
+import sys
 import time
 import unittest
 from pathlib import Path
@@ -46,9 +47,17 @@ class RandomStops(unittest.TestCase):
         os.kill(pid, signal.SIGTERM)
         self.expect_states(pid, ENDED)
 
+    def test_a_process_with_threads_may_call_exec(self):
+        script = ("import os, sys, threading, time\n"
+                  "for _ in range(50): threading.Thread(target=time.sleep, args=(300,), daemon=True).start()\n"
+                  "if len(sys.argv) < 200: os.execv(sys.executable, [*sys.orig_argv, 'again'])")
+        command = [TOOL, "--gap", "0.001", "--stop", "0.001", sys.executable, "-S", "-c", script]
+        self.assertEqual(subprocess.call(command, timeout=120), 0)
+
     def test_the_status_is_that_of_the_command(self):
         for script, status in (("true", 0), ("exit 3", 3), ("kill -9 $$", 137)):
             self.assertEqual(subprocess.call([TOOL, "sh", "-c", script], timeout=60), status)
+        self.assertEqual(subprocess.call([TOOL, "no-such-program"], timeout=60), 127)
 
 
 if __name__ == "__main__":
