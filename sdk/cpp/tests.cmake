@@ -38,7 +38,8 @@ list(REMOVE_ITEM process ${coordination} ${client})
 list(FILTER process EXCLUDE REGEX "/http/[^/]+$")
 list(FILTER coordination EXCLUDE REGEX "/watch_duplex_[^/]+$")
 conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${coordination}
-  STRESS Mutex.PassesOnWithinTheTtlWhenTheHolderIsCutOffAndTheHolderKnowsFirst)
+  STRESS Mutex.PassesOnWithinTheTtlWhenTheHolderIsCutOffAndTheHolderKnowsFirst
+         Session.AndAllElseEndsQuicklyWhileTheServerHangs Session.EndsQuicklyWithoutAServer)
 conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${process}
   STRESS Election.PassesOnWithinTheTtlWhenTheLeaderIsCutOffAndTheLeaderKnowsFirst)
 

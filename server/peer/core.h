@@ -45,14 +45,14 @@ class Roster {
   std::map<uint64_t, uint16_t> formats_ GUARDED_BY(mutex_);
 };
 
-// All follow from the election timeout, which counts as kElectionTimeoutMin at least.
+// The durations follow from the election timeout, which counts as kElectionTimeoutMin at least.
 struct Timing {
   explicit Timing(const Options& options);
-  std::function<TimePoint()> now;
-  Milliseconds tick;          // how often deadlines are looked at
-  Milliseconds dial;          // for one address, from connecting to the answer to the hello
-  Milliseconds control_ping;  // a control connection is asked for a sign of life so often,
-  Milliseconds control_dead;  // and made anew when there was none for so long
+  std::function<TimePoint()> now;  // Options::now; the timers of ticks, dials and back-offs use real time
+  Milliseconds tick;               // how often deadlines are looked at
+  Milliseconds dial;               // for one address, from connecting to the answer to the hello
+  Milliseconds control_ping;       // a control connection is asked for a sign of life so often,
+  Milliseconds control_dead;       // and made anew when there was none for so long
   Milliseconds bulk_ping;  // the same for the other lanes, where bytes that the other side acknowledges are a sign too
   Milliseconds bulk_dead;
 };

@@ -4,17 +4,19 @@ leader's, for syncs alone or for all that is written; the leader's, and it is ki
 follower's. The number is how often all of that is done (default: 5).
 
 Shows: while the disk hangs, another member leads and writes go on through the others; a lease is kept alive all along;
-who was held up has what the others have once its disk goes on, or after its restart. tests/sim/liveness/stall_test.cc
-checks how long writes pause.
+who was held up has what the others have once its disk goes on, or after its restart. With more than one round, which needs
+an idle machine, writes must not pause for two election timeouts; tests/sim/liveness checks that on virtual time.
 """
 import os, random, sys, time
 
-from cluster import ELECTION_MS, Cluster, eventually, spread
+from cluster import ELECTION, ELECTION_MS, Cluster, eventually, spread
 from leases import Keeper
 from load import Load
 from pulse import Pulse
 
 STUCK_SECONDS = 5
+WRITES_AGAIN = 2 * ELECTION
+LED_AGAIN = 3 * ELECTION  # a leader gives its disk one election timeout, and whom it asks has to win
 TTL = 5
 SHIM = "stuck_disk.so"
 
@@ -119,6 +121,9 @@ def main():
             for _ in range(rounds):
                 for kind in KINDS:
                     pause, led_after = kind(Round(cluster, load, choose, disks))
+                    if rounds > 1:
+                        assert pause <= WRITES_AGAIN, f"{kind.__name__}: no write for {pause:.2f} s"
+                        assert led_after <= LED_AGAIN, f"{kind.__name__}: no new leader for {led_after:.2f} s"
                     pauses[kind].append(pause)
                     led += [led_after] if led_after else []
             keeper.finish(rounds)

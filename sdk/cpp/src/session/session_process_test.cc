@@ -189,5 +189,38 @@ TEST(Session, AndAllElseEndsWhileTheServerHangsOrIsDown) {
   }
 }
 
+TEST(Session, AndAllElseEndsQuicklyWhileTheServerHangs) {
+  TestServer server;
+  auto client = std::make_unique<Client>(server.client());
+  auto session = std::make_unique<Session>(Session::open(*client, {.ttl = 30s}).or_throw());
+  auto lock = std::make_unique<Lock>(Mutex(*session, "l").lock().or_throw());
+  auto watch = std::make_unique<Watch>(Watch::open(*client, {.key = "a"}).or_throw());
+  auto subscription =
+      std::make_unique<Subscription>(subscribe(*client, {.key = "a"}, [](const WatchBatch&) {}).or_throw());
+  server.pause();
+  const auto quick = [](auto& object) {
+    const auto start = Clock::now();
+    object.reset();
+    return Clock::now() - start < 250ms;
+  };
+  EXPECT_TRUE(quick(subscription));
+  EXPECT_TRUE(quick(watch));
+  EXPECT_TRUE(quick(lock));
+  EXPECT_TRUE(quick(session));
+  EXPECT_TRUE(quick(client));
+  server.resume();
+}
+
+TEST(Session, EndsQuicklyWithoutAServer) {
+  auto server = std::make_unique<TestServer>();
+  auto client = std::make_unique<Client>(server->client());
+  auto session = std::make_unique<Session>(Session::open(*client, {.ttl = 30s}).or_throw());
+  server.reset();
+  const auto start = Clock::now();
+  session.reset();
+  client.reset();
+  EXPECT_LT(Clock::now() - start, 300ms);
+}
+
 }  // namespace
 }  // namespace conclave::session_test

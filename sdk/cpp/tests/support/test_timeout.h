@@ -39,7 +39,7 @@ inline bool attempt_failed(const Client& client) {
   return internal::Access::core(client).endpoints().last_error(0).has_value();
 }
 
-// A put that times out after its first endpoint has failed.
+// A put that times out after its first endpoint has failed. No other call may have failed since the last response.
 inline Result<PutResult> put_until_refused(const Client& client) {
   return expire_when([&] { return attempt_failed(client); },
                      [&](const CallOptions& call) { return client.put("k", "refused", {.call = call}); });
