@@ -284,7 +284,7 @@ TABLE = [
          "  auto keys", "(void)term;\n  auto keys"),
     ]),
     Mutation("keepalive_unconfirmed", "keepalives are answered without asking whether this member still leads", CLUSTER, [
-        ("server/member/consensus/lease_requests.cc", "voters.size() > 1)", "voters.size() > 100)"),
+        ("server/member/consensus/lease_requests.cc", "leads && confirm)", "leads && confirm && asks.empty())"),
     ]),
     Mutation("keepalive_before_revocation", "a keepalive overtakes the committed revocation of its lease", ("costly",), [
         ("server/member/consensus/lease_requests.cc", " && !revocations_.contains(ask.id)", ""),

@@ -66,6 +66,14 @@ size_t Scenario::await_leader() {
   return ready_leader().value_or(0);
 }
 
+void Scenario::slow_down(size_t node, std::string_view name, int64_t factor) {
+  Machine& machine = *cluster.node(node).machine;
+  for (size_t stage = 0; stage < machine.stage_count(); ++stage) {
+    if (machine.stage_name(stage) == name) return machine.slow_down(stage, factor);
+  }
+  FAIL() << "no stage is named " << name;
+}
+
 bool Scenario::all_equal() {
   std::optional<uint64_t> applied;
   for (size_t i = 0; i < cluster.size(); ++i) {

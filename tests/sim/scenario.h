@@ -60,6 +60,8 @@ class Scenario {
   void stop(size_t node);                              // the process, until start()
   void power_off(size_t node, MemoryDisk::Loss loss);  // the machine, until start()
   void start(size_t node);
+  // Machine::slow_down() for the stage with this name.
+  void slow_down(size_t node, std::string_view name, int64_t factor);
   // Writes so much, and starts the others again: their logs no longer have what it lacks, and it needs a snapshot once
   // it hears of them. The last revision.
   int64_t leave_behind(size_t node);

@@ -23,11 +23,11 @@ void LeaseRequests::add_forwarded(const Forward::Asked::Lease& lease, Time now) 
   ask.refuse({Code::kResourceExhausted, kErrorTooManyRequests});
 }
 
-void LeaseRequests::serve(Time now) {
+void LeaseRequests::serve(Time now, bool confirm) {
   std::vector<LeaseAsk> asks = std::exchange(pending_, {});
   if (asks.empty()) return;
   const bool leads = parts_.node.role() == raft::Role::kLeader;
-  if (leads && parts_.node.membership().voters.size() > 1) return confirm_and_serve(std::move(asks), now);
+  if (leads && confirm) return confirm_and_serve(std::move(asks), now);
   for (const LeaseAsk& ask : asks) {
     if (leads) {
       serve_here(ask, now);

@@ -27,7 +27,8 @@ class LeaseRequests {
 
   void add(LeaseAsk ask, Time now);
   void add_forwarded(const Forward::Asked::Lease& lease, Time now);
-  void serve(Time now);  // all pending requests
+  // Serves all pending requests. With `confirm`, a leader first obtains a read index.
+  void serve(Time now, bool confirm);
   bool has_pending() const { return !pending_.empty(); }
 
   // These act on the requests that wait for a leader.

@@ -169,7 +169,7 @@ Time Loop::step() {
   calls_in_.drain(calls_);  // keepalives first: after a pause none of them may lose against an expiry
   for (const Call& call : calls_) call(now);
   take_forwarded(now);
-  lease_requests_.serve(now);
+  lease_requests_.serve(now, /*confirm=*/others_may_be_ahead());
   tick(now);
   take_proposals(now);
   propose_due(now);
@@ -253,6 +253,7 @@ void Loop::take_applied(Time now) {
   if (membership_index > 0) {
     node_.set_membership(membership_index, membership_of(parts_.members()));
     membership_index_ = membership_index;
+    commit_at_membership_change_ = node_.commit_index();
   }
   if (membership_index > 0 || attributes) parts_.members_changed();
   applied_index_ = applied_.back().index;
@@ -335,10 +336,15 @@ void Loop::leave_if_removed(Time now) {
   parts_.failure.stop({Code::kFailedPrecondition, kErrorRemoved});
 }
 
+// A learner counts, because it can apply its promotion and acknowledge later writes before this member applies them.
+bool Loop::others_may_be_ahead() const {
+  const raft::Membership& membership = node_.membership();
+  return membership.voters.size() + membership.learners.size() > 1 || !membership.is_voter(node_.id()) ||
+         applied_index_ < commit_at_membership_change_;
+}
+
 void Loop::publish() {
-  const auto& voters = node_.membership().voters;
-  whole_quorum_.store(leads() && applied_term_ == node_.term() && voters.size() == 1 && voters[0] == node_.id(),
-                      std::memory_order_release);
+  whole_quorum_.store(leads() && applied_term_ == node_.term() && !others_may_be_ahead(), std::memory_order_release);
   term_.store(node_.term(), std::memory_order_relaxed);
   is_learner_.store(node_.membership().is_learner(node_.id()), std::memory_order_relaxed);
   MutexLock lock(status_mutex_);

@@ -80,8 +80,8 @@ class Loop final : public Stage {
   bool transfer_leadership(uint64_t to, std::function<void(Status)> done);
   void refuse(const Error& error);        // the reads, keepalives and questions that wait by now
   void refuse_reads(const Error& error);  // only the reads; does nothing if the inbox is full
-  // This member is the whole quorum and leads, and has applied an entry of its own term. Then nobody else can have
-  // acknowledged anything, and what is acknowledged is published before: a linearizable read needs to ask nobody.
+  // This member leads and has applied an entry of its own term, and no other member, present or removed, can have
+  // applied more. Whatever is acknowledged is then published here, so a linearizable read needs no read index.
   bool is_whole_quorum() const { return whole_quorum_.load(std::memory_order_acquire); }
   void persisted(raft::BatchNumber batch) { CHECK(persisted_in_.push_and_run(std::move(batch)), "persisted"); }
   void applied(AppliedNote note) { CHECK(applied_in_.push_and_run(std::move(note)), "applied"); }
@@ -142,6 +142,7 @@ class Loop final : public Stage {
   void take_soft_state(const raft::SoftState& soft);
   void finish_transfer(Time now);
   void leave_if_removed(Time now);
+  bool others_may_be_ahead() const;
   void publish();
   Time next_time() const;
   bool leases_paused() const { return parts_.failure.out_of_space() || node_.is_barred(node_.id()); }
@@ -184,6 +185,8 @@ class Loop final : public Stage {
   uint64_t applied_index_ = 0;
   uint64_t applied_term_ = 0;
   uint64_t membership_index_ = 0;  // the last change that is applied here; at the start all that was applied
+  // A member that this change removed has applied no more.
+  uint64_t commit_at_membership_change_ = 0;
   raft::SoftState soft_;
   uint64_t leader_changes_ = 0;
   uint64_t heartbeats_dropped_ = 0;

@@ -11,6 +11,7 @@ using std::chrono::seconds;
 constexpr size_t kSpare = 3;
 constexpr uint64_t kFirstId = 4711;
 constexpr uint64_t kSecondId = 4712;
+constexpr int64_t kRevokedLease = 1;
 
 Scenario::Setup three_and_a_spare(uint64_t seed) {
   return {.nodes = 4, .members = 3, .seed = seed, .options = [](member::Options& options) {
@@ -32,10 +33,11 @@ void commit_change(Scenario& scenario, const MembershipChange& change) {
   ASSERT_TRUE(**done) << (*done)->error().message;
 }
 
-void add_spare(Scenario& scenario, uint64_t id) {
+void add_spare(Scenario& scenario, uint64_t id, bool learner = false) {
   MembershipChange change;
   change.set_kind(MembershipChange::ADD);
   change.set_id(id);
+  change.set_is_learner(learner);
   change.add_peer_urls(scenario.cluster.node(kSpare).options.peer_urls.front());
   commit_change(scenario, change);
 }
@@ -126,6 +128,71 @@ TEST(Quorum, AMemberThatMissedItsRemovalStops) {
   scenario.cluster.network.heal_all();
   ASSERT_TRUE(scenario.until([&] { return !scenario.cluster.is_up(removed); }));
   EXPECT_EQ(scenario.cluster.node(removed).machine->failure().value_or(Error{}).message, member::kErrorRemoved);
+}
+
+void write_old_state(Scenario& scenario, size_t node) {
+  scenario.must(node, command::grant(kRevokedLease, 600));
+  scenario.must(node, command::put("k", "old"));
+}
+
+void write_new_state(Scenario& scenario, size_t node) {
+  scenario.must(node, command::put("k", "new"));
+  scenario.must(node, command::revoke(kRevokedLease));
+}
+
+// Another member has acknowledged the new state, which the slowed store of `leader` lacks.
+void expect_no_stale_read(Scenario& scenario, size_t leader) {
+  ASSERT_EQ(scenario.look(leader, "k"), "old");
+  const auto read = scenario.read(leader, "k");
+  const auto ttl = scenario.keep_alive(leader, kRevokedLease);
+  scenario.slow_down(leader, "apply", Machine::kStopped);
+  scenario.run_for(std::chrono::milliseconds(100));
+  scenario.slow_down(leader, "apply", 1);
+  ASSERT_TRUE(scenario.until([&] { return read->has_value() && ttl->has_value(); }));
+  EXPECT_EQ(read->value().value_or("an error"), "new");
+  EXPECT_EQ(ttl->value().value_or(-1), 0);
+}
+
+TEST(Quorum, TheOnlyVoterSeesTheWritesOfALearnerThatAppliesItsPromotionFirst) {
+  Scenario::Setup setup = three_and_a_spare(1);
+  setup.members = 1;
+  Scenario scenario(std::move(setup));
+  const size_t leader = scenario.await_leader();
+  write_old_state(scenario, leader);
+  add_spare(scenario, kFirstId, /*learner=*/true);
+  start_spare(scenario);
+  ASSERT_TRUE(scenario.await_equal());
+  scenario.run_for(seconds(1));
+
+  scenario.slow_down(leader, "apply", Machine::kStopped);
+  MembershipChange promotion;
+  promotion.set_kind(MembershipChange::PROMOTE);
+  promotion.set_id(kFirstId);
+  scenario.change(leader, promotion);
+  ASSERT_TRUE(scenario.until([&] { return !scenario.member(kSpare).state().raft.is_learner; }));
+  write_new_state(scenario, kSpare);
+  expect_no_stale_read(scenario, leader);
+}
+
+TEST(Quorum, TheLastVoterSeesTheWritesThatARemovedOneHasAcknowledged) {
+  for_seeds(5, [](uint64_t seed) {
+    Scenario scenario({.nodes = 2, .seed = seed, .options = three_and_a_spare(seed).options});
+    const size_t leader = scenario.await_leader();
+    const size_t removed = scenario.follower(leader);
+    write_old_state(scenario, leader);
+    ASSERT_TRUE(scenario.await_equal());
+
+    scenario.slow_down(leader, "apply", Machine::kStopped);
+    const uint64_t index = scenario.member(leader).state().raft.last_index + 1;
+    scenario.change(leader, removal(scenario.member(removed).member_id()));
+    ASSERT_TRUE(scenario.until([&] { return scenario.member(removed).state().raft.commit_index == index; }));
+    // More than one transaction of the store takes, so that the leader applies the removal without the last write.
+    for (int i = 0; i < 6; ++i) scenario.must(removed, command::put("large", std::string(1'000'000, 'x')));
+    write_new_state(scenario, removed);
+    scenario.slow_down(leader, "apply", 100);
+    ASSERT_TRUE(scenario.until([&] { return scenario.member(leader).state().raft.applied_index >= index; }));
+    expect_no_stale_read(scenario, leader);
+  });
 }
 
 }  // namespace

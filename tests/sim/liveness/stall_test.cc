@@ -7,14 +7,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-void set_slowdown(Scenario& scenario, size_t node, std::string_view name, int64_t factor) {
-  Machine& machine = *scenario.cluster.node(node).machine;
-  for (size_t stage = 0; stage < machine.stage_count(); ++stage) {
-    if (machine.stage_name(stage) == name) return machine.slow_down(stage, factor);
-  }
-  FAIL() << "no stage is named " << name;
-}
-
 void slow_all_syncs(Scenario& scenario, std::chrono::microseconds by) {
   for (size_t node = 0; node < scenario.cluster.size(); ++node) {
     Machine::DiskSpeed& speed = scenario.cluster.node(node).machine->disk_speed;
@@ -47,7 +39,7 @@ TEST(Stall, ALeaderWhoseStoreHangsIsReplacedAndRecovers) {
   const size_t old = scenario.await_leader();
   const size_t other = scenario.follower(old);
   scenario.must(old, command::grant(1, 600));
-  set_slowdown(scenario, old, "apply", Machine::kStopped);
+  scenario.slow_down(old, "apply", Machine::kStopped);
   const auto in_flight = scenario.ask(old, command::put("in", "flight"));
   ASSERT_TRUE(write_until(scenario, other, 3500ms, [&] { return scenario.ready_leader().value_or(old) != old; }));
   EXPECT_EQ(stall_of(scenario, old).message, "member is stalled: the store has made no progress for 3 s");
@@ -65,7 +57,7 @@ TEST(Stall, ALeaderWhoseStoreHangsIsReplacedAndRecovers) {
   EXPECT_EQ(renewed->value_or(0).value_or(0), 600);
   EXPECT_TRUE(stall_of(scenario, old).needs_restart);
 
-  set_slowdown(scenario, old, "apply", 1);
+  scenario.slow_down(old, "apply", 1);
   EXPECT_TRUE(scenario.until([&] { return !scenario.member(old).stall(); }, 1s));
   scenario.must(old, command::put("served", "again"));
 }
@@ -92,7 +84,7 @@ TEST(Stall, ALeaderWhoseLogHangsIsReplacedWithinTwoElectionTimeouts) {
     Scenario scenario({.seed = seed});
     const size_t old = scenario.await_leader();
     ASSERT_TRUE(scenario.await_equal());
-    set_slowdown(scenario, old, "wal", Machine::kStopped);
+    scenario.slow_down(old, "wal", Machine::kStopped);
     const member::Time pause = longest_write_pause(scenario, scenario.follower(old));
     EXPECT_LE(pause, 2s);
     EXPECT_NE(scenario.ready_leader().value_or(old), old);
@@ -103,7 +95,7 @@ TEST(Stall, AFollowerWhoseLogHangsDelaysNoWrite) {
   Scenario scenario({});
   const size_t leader = scenario.await_leader();
   ASSERT_TRUE(scenario.await_equal());
-  set_slowdown(scenario, scenario.follower(leader), "wal", Machine::kStopped);
+  scenario.slow_down(scenario.follower(leader), "wal", Machine::kStopped);
   EXPECT_LT(longest_write_pause(scenario, leader), 200ms);
   EXPECT_EQ(scenario.ready_leader(), leader);
 }
@@ -114,7 +106,7 @@ TEST(Stall, LeadershipGoesToTheOnlyMemberThatAdvances) {
     const size_t old = scenario.await_leader();
     const size_t healthy = scenario.follower(old, which);
     for (const size_t node : {old, scenario.follower(old, 1 - which)}) {
-      set_slowdown(scenario, node, "apply", Machine::kStopped);
+      scenario.slow_down(node, "apply", Machine::kStopped);
     }
     EXPECT_TRUE(write_until(scenario, healthy, 3500ms, [&] { return scenario.ready_leader() == healthy; }));
   }
@@ -124,7 +116,7 @@ TEST(Stall, ALeaderWhoseStoreCrawlsIsReplaced) {
   Scenario scenario({});
   const size_t old = scenario.await_leader();
   const size_t other = scenario.follower(old);
-  set_slowdown(scenario, old, "apply", 20'000);  // each disk call takes up to 2 s
+  scenario.slow_down(old, "apply", 20'000);  // each disk call takes up to 2 s
   scenario.cluster.node(old).machine->disk_speed = {.call_us = 100, .sync_us = 100, .slow_sync_us = 100};
   scenario.ask(other, command::put("large", std::string(8 << 20, 'v')));
   ASSERT_TRUE(write_until(scenario, other, 35s, [&] { return scenario.ready_leader().value_or(old) != old; }));
@@ -199,13 +191,13 @@ TEST(Stall, MembersThatAllHangKeepTheirLeaderAndTheirClients) {
     const size_t leader = scenario.await_leader();
     ASSERT_TRUE(scenario.await_equal());
     const uint64_t term = scenario.member(leader).term();
-    for (size_t node = 0; node < nodes; ++node) set_slowdown(scenario, node, "wal", Machine::kStopped);
+    for (size_t node = 0; node < nodes; ++node) scenario.slow_down(node, "wal", Machine::kStopped);
     const auto written = scenario.ask(leader, command::put("key", "value"));
     scenario.run_for(6s);
     for (size_t node = 0; node < nodes; ++node) {
       EXPECT_TRUE(stall_of(scenario, node).message.starts_with("member is stalled: the Raft log"));
       EXPECT_TRUE(scenario.member(node).serving());
-      set_slowdown(scenario, node, "wal", 1);
+      scenario.slow_down(node, "wal", 1);
     }
     scenario.run_for(2s);
     EXPECT_EQ(outcome_text(*written), "applied");
@@ -263,14 +255,14 @@ TEST(Stall, AMemberWhoseRaftLoopHangsRefusesClientsWhateverItKnowsOfItsPeers) {
   scenario.ask(leader, command::put("key", "value"));
   scenario.run_for(5s);
   slow_all_syncs(scenario, 1ms);
-  set_slowdown(scenario, leader, "raft", Machine::kStopped);
+  scenario.slow_down(leader, "raft", Machine::kStopped);
   EXPECT_TRUE(scenario.until([&] { return !scenario.member(leader).serving(); }, 3500ms));
 }
 
 TEST(Stall, APausedProcessIsNotStalledWhenItResumes) {
   Scenario scenario({.nodes = 1});
   scenario.await_leader();
-  set_slowdown(scenario, 0, "wal", Machine::kStopped);
+  scenario.slow_down(0, "wal", Machine::kStopped);
   scenario.ask(0, command::put("key", "value"));
   scenario.run_for(300ms);
   scenario.cluster.pause(0);
