@@ -133,7 +133,12 @@ class Round:
         follower = self.choose.choice(self.others(self.leader))
         self.cluster.cut((self.leader, follower), (follower, self.leader))
         self.watch_writes(self.others(follower))
-        self.refused(follower)
+        try:
+            self.refused(follower)
+        except AssertionError:
+            # After an election, which run() counts, the follower may be connected to the new leader.
+            if self.is_settled(self.leader, self.term):
+                raise
         self.back([follower], self.others(follower))
         self.disturbed = self.disturbed or not self.is_settled(self.leader, self.term)
 
