@@ -65,7 +65,7 @@ kind: StatefulSet
 metadata:
   name: "conclave"
   labels: {app.kubernetes.io/name: "conclave"}
-  annotations: {conclave-pod-hash: "f570b5bc0b44fb09"}  # Shows Helm whether an upgrade restarts pods.
+  annotations: {conclave-pod-hash: "6563fd55b4c656c3"}  # Shows Helm whether an upgrade restarts pods.
 spec:
   serviceName: conclave-members
   replicas: 3  # Changing this number does not change the cluster's membership.
@@ -193,7 +193,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: conclave-setup-34237459
+  name: conclave-setup-7ba7f0c8
   labels: {app.kubernetes.io/name: conclave-setup}
 spec:
   backoffLimit: 10
