@@ -1,5 +1,6 @@
 """Locks and elections."""
 import asyncio
+import gc
 import threading
 from concurrent.futures import ThreadPoolExecutor, wait
 
@@ -137,11 +138,18 @@ def test_the_first_lock_waits_through_an_outage(server):
             assert lock.held
 
 
-def test_a_dropped_lock_is_released_with_a_warning(client, caplog):
-    with pytest.warns(RuntimeWarning):
-        client.lock("locks/a")
-    eventually(lambda: contenders(client) == 0, 30, "the lock is released")
-    assert "use a `with` block" in caplog.text
+@pytest.mark.parametrize("in_cycle", [False, True])
+@pytest.mark.parametrize("acquire", [lambda c: c.lock("locks/a"), lambda c: c.campaign("locks/a", "me")])
+def test_a_dropped_hold_lasts_until_its_client_closes(client, other, acquire, in_cycle):
+    with pytest.warns(RuntimeWarning, match="stays held"):
+        owner = [acquire(client)]
+        assert not owner[0].wait_lost(0)
+        owner.append(owner if in_cycle else None)
+        del owner
+        gc.collect()
+    assert not client.mutex("locks/a").acquire(blocking=False)  # which would wait for a release in the background
+    client.close()
+    assert contenders(other) == 0
 
 
 @pytest.mark.parametrize("acquire", [lambda c: c.lock_async("locks/a"), lambda c: c.campaign_async("locks/a", "me")])

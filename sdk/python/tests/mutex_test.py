@@ -1,7 +1,9 @@
 """Reusable locks, and waiting for a loss."""
 import asyncio
+import gc
 import threading
 import time
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack, contextmanager
 
@@ -260,8 +262,32 @@ def test_a_release_ends_the_wait_for_a_loss(client):
         assert waiter.result(30) and lock.wait_lost()
 
 
-def test_a_dropped_mutex_warns_at_its_acquire(client):
-    with pytest.warns(RuntimeWarning, match="no longer refers") as caught:
-        client.mutex("a").acquire()
-    assert caught[0].filename == __file__
-    eventually(lambda: client.get_prefix("a/") == [], 30, "the release")
+@pytest.mark.parametrize("make", [lambda c: c.mutex("a"), lambda c: c.mutex("b", "a"), lambda c: c.rwlock("a").write,
+                                  lambda c: c.semaphore("a", 1)])
+def test_acquire_holds_without_its_object_until_release_or_close(client, other, make):
+    assert make(client).acquire()
+    gc.collect()
+    assert not make(client).acquire(blocking=False)  # which would wait for a release in the background
+    make(client).release()
+    assert make(client).acquire(blocking=False)
+    client.close()
+    assert make(other).acquire(blocking=False)
+
+
+def test_acquire_holds_without_its_client_object(run_python):
+    assert run_python("""
+        import asyncio, gc
+        from conclave_sdk import AsyncClient, Client
+        async def acquire():
+            return await AsyncClient(timeout=30).mutex("b").acquire()
+        print(Client(timeout=30).mutex("a").acquire(), asyncio.run(acquire()))
+        gc.collect()
+        print([Client(timeout=30).mutex(name).acquire(timeout=0.5) for name in "ab"])
+        """).stdout == "True True\n[False, False]\n"
+
+
+def test_a_client_keeps_nothing_of_a_released_lock(client):
+    client.mutex("a").acquire()
+    lock = weakref.ref(client.mutex("a").current)
+    lock().commit_and_unlock(Put("k", "v"))
+    assert lock() is None

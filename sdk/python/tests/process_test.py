@@ -69,6 +69,31 @@ def test_ctrl_c_at_any_line_of_a_call_raises_nothing_else_and_leaves_no_lock(scr
     assert finishes(process) == ("True True\n", "")
 
 
+def test_ctrl_c_at_any_line_of_a_block_leaves_no_lock(script):
+    process = script("""
+        import itertools
+        def interrupt_at(line):
+            lines = itertools.count()
+            def trace(frame, event, argument):
+                if event == "line" and next(lines) == line:
+                    raise KeyboardInterrupt
+                return trace
+            sys.settrace(trace)
+        for line in itertools.count():
+            mutex = client.mutex("a")
+            try:
+                interrupt_at(line)
+                with mutex:
+                    sys.settrace(None)
+                break
+            except KeyboardInterrupt:
+                pass
+            client.lock("a", timeout=30).unlock()
+        print(line > 10)
+        """)
+    assert finishes(process) == ("True\n", "")
+
+
 def test_heartbeats_continue_while_the_gil_is_held(script):
     process = script("""
         import ctypes

@@ -18,7 +18,7 @@ def warned_lines(errors):
     "other = sdk.AsyncClient(timeout=30); await other.lock('jobs/a')",
     "other = sdk.AsyncClient(timeout=30); await other.campaign('jobs/a', 'me')",
 ])
-def test_a_dropped_hold_is_released_with_a_warning_at_the_line_that_acquired_it(run_python, tmp_path, mistake):
+def test_a_dropped_hold_warns_at_the_line_that_acquired_it(run_python, tmp_path, mistake):
     # Not in __main__, for which Python shows more warnings. Without the collector, a reference cycle fails the test.
     (tmp_path / "app.py").write_text(f"""
 import conclave_sdk as sdk
@@ -26,12 +26,10 @@ async def main():
     client = sdk.Client(timeout=30)
     {mistake}
     kept = None
-    async with sdk.Client().lock_async("jobs/a", timeout=30):
-        pass
 """)
     errors = run_python("import app, asyncio, gc; gc.disable(); asyncio.run(app.main())").stderr
     assert warned_lines(errors) == [mistake], errors
-    assert re.search("RuntimeWarning: .* released .* `with` block", errors)
+    assert re.search("RuntimeWarning: .* stays held .* `with` block", errors)
 
 
 def test_holds_that_end_in_another_way_cause_no_warning(run_python):

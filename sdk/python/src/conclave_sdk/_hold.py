@@ -21,6 +21,16 @@ H = TypeVar("H", bound="Hold")
 A = TypeVar("A", bound="AsyncHold[Any]")
 
 
+class _Anchor(Resource):
+    """Keeps a hold's handle until it is released or its client closes, even if the program drops the Hold."""
+
+    needs: object = None  # is kept as long
+
+    def _release(self) -> None:
+        self.needs = None
+        super()._release()
+
+
 class Hold(Resource):
     """Serves one `with` block. Leaving the block releases it, and raises LockLost if it was lost before."""
 
@@ -28,6 +38,8 @@ class Hold(Resource):
     key: str  #: the key that represents it in the cluster
     _KIND: ClassVar[str]  # as in conclave_<kind>_commit
     _END: ClassVar[str]  # the verb of the function that releases it
+    _anchor: _Anchor | None = None
+    _managed = False  # a `with` block or a Mutex refers to it for as long as it is in use
 
     def __init__(self, pointer: Pointer, client: Connection, name: Any) -> None:
         self._identify(pointer, name)
@@ -37,6 +49,8 @@ class Hold(Resource):
         self._entry = allocate_lock()  # taken by the first `with`, and never released
         self._over: list[Call] = []  # the first one wakes wait_lost
         super().__init__(pointer, client, name)
+        self._anchor = _Anchor(pointer, client, name)
+        self._anchor._keep()
 
     @property
     def held(self) -> bool:
@@ -68,6 +82,7 @@ class Hold(Resource):
         self.__exit__(None)
 
     def __enter__(self: H) -> H:  # noqa: PYI019 (typing.Self needs Python 3.11)
+        self._managed = True
         if self._entry.acquire(blocking=False) and not self._ended:
             return super().__enter__()
         kind, state = (Error, "in use by a `with` block") if self._is_open() else (Closed, "released")
@@ -76,14 +91,15 @@ class Hold(Resource):
                    Code.FAILED_PRECONDITION, Outcome.NEVER_WORKS)
 
     def __del__(self) -> None:
-        if self._pointer is None or not self._is_open():
+        if not self._is_open() or not self._client._is_open():
             return
         # A new Ctrl-C or cancellation drops results on purpose.
-        if isinstance(error := sys.exc_info()[1], Exception | None) or id(error) == self._handling:
+        interrupted = not isinstance(error := sys.exc_info()[1], Exception | None) and id(error) != self._handling
+        if interrupted or self._ended or self._managed:
             self._release()
-            problem = "was released because the program no longer refers to it; use a `with` block"
-            logger.warning("%s %s", self.key, problem)
-            self._caller.warn(f"the {type(self).__name__} acquired here {problem}")
+        else:
+            self._caller.warn(f"the {type(self).__name__} acquired here stays held until its client closes, because "
+                              "the program no longer refers to it; use a `with` block")
 
     def _identify(self, pointer: Pointer, name: Any) -> None:
         self.token, self.key = self._function("token")(pointer), to_str(self._function("key")(pointer))
@@ -114,6 +130,8 @@ class Hold(Resource):
             self._release()
 
     def _release(self) -> None:
+        if self._anchor:
+            self._anchor._release()
         super()._release()
         for over in self._over:
             over.notify()

@@ -69,6 +69,10 @@ def _newest(owners: dict[Lock, object], owner: object) -> Lock | None:
     return max((lock for lock in owners if owners[lock] is owner), key=lambda lock: lock.token, default=None)
 
 
+class _Acquired(dict[Lock, object]):
+    """The locks from acquire() with their owners. Unlike a plain dict, it can have a weak reference."""
+
+
 class Holders:
     """The locks of one Mutex. It has several if they are shared, or if one was lost. An owner is a thread or a task."""
 
@@ -80,9 +84,18 @@ class Holders:
                                        arguments)
         self._client, self._name, self._timeout, self._exclusive = client, name, timeout, exclusive
         self._owned = owned  # whether a running owner's lock can be released only by that owner
+        self._recipe = name, recipe
         # Each access to these is one atomic step.
         self._statements: set[weakref.ref[Statement]] = set()
-        self._acquired: dict[Lock, object] = {}  # all other locks, with their owners
+        self._shared: _Acquired | None = None  # all other locks
+
+    @property
+    def _acquired(self) -> _Acquired:
+        """Shared by the client's objects for this lock, so that any of them can release what another has acquired."""
+        if self._shared is None:
+            with self._client._acquired_mutex:
+                self._shared = self._client._acquired.setdefault(self._recipe, _Acquired())
+        return self._shared
 
     def __repr__(self) -> str:
         return f"{self._name!r} held={sum(lock.held for lock in self._owners())}"
@@ -93,7 +106,9 @@ class Holders:
                 statement.owner is owner and lock._is_open() and statement.encloses_caller()
                 for statement, lock in self._blocks()):
             raise RuntimeError(f"{self._name!r} is not reentrant, and an enclosing `with` block holds it")
-        return await self._take(timeout)
+        taken = await self._take(timeout)
+        taken._managed = True
+        return taken
 
     async def attempt(self, owner: object, blocking: bool, timeout: float | None) -> Lock | None:
         if not blocking and wait_limit(timeout) is not None:
@@ -120,6 +135,8 @@ class Holders:
         for old, old_owner in self._acquired.copy().items():  # released through the Lock, with no release() to follow
             if old._ended and (old_owner is owner or _has_finished(old_owner)):
                 self._acquired.pop(old, None)
+        if lock._anchor:
+            lock._anchor.needs = self._acquired
         self._acquired[lock] = owner  # last, so that Ctrl-C cannot leave a lock that the caller does not know of
         return True
 

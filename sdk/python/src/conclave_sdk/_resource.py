@@ -27,7 +27,7 @@ class Resource:
         self._pid, self._parent, self._name = process_id[0], parent, name
         self._pointer = pointer
         if keep:
-            _kept.add(self)
+            self._keep()
         if parent is None:
             self._children: set[weakref.ref[Resource]] = set()  # Ctrl-C can interrupt the code of a WeakSet
         else:
@@ -63,6 +63,9 @@ class Resource:
 
     def _describe(self) -> str:
         return "open"
+
+    def _keep(self) -> None:
+        _kept.add(self)
 
     def _is_open(self) -> bool:
         return self._pointer is not None and self._pid == process_id[0]

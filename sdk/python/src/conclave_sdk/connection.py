@@ -72,6 +72,8 @@ class Connection(Resource):
             raise ValueError("endpoints is empty; omit it to use CONCLAVE_ENDPOINTS")
         self._timeout, self._session_ttl = timeout, ttl_of(session_ttl, "session_ttl")
         self._session = Session(self._session_ttl)
+        self._acquired: weakref.WeakValueDictionary[object, Any] = weakref.WeakValueDictionary()  # see Holders
+        self._acquired_mutex = threading.RLock()
         self._revocations: deque[Call] = deque()  # of leases; dropping one would cancel it
         given = _with_environment(endpoints=endpoints, key_prefix=key_prefix, ca_file=ca_file, cert_file=cert_file,
                                   key_file=key_file, server_name=server_name, user=user, password=password,

@@ -42,7 +42,8 @@ class Mutex:
     def acquire(self, blocking: bool = True, timeout: float | None = None) -> bool:
         """As in `threading`, returns whether it was acquired. An unreachable cluster raises Error instead.
 
-        `timeout` replaces that of this object; -1 means no limit.
+        `timeout` replaces that of this object; -1 means no limit. It stays held until the client closes, or until
+        release() on any of the client's objects for this lock.
         """
         owner = threading.current_thread()
         return self._holders.acquired(owner, run(self._holders.attempt, owner, blocking, timeout))
