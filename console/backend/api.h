@@ -87,7 +87,7 @@ struct Route {
 };
 
 std::vector<Route> service_routes(const std::string& registry_prefix);
-std::vector<Route> lock_routes(std::vector<std::string> default_prefixes, const std::string& registry_prefix);
+std::vector<Route> lock_routes(std::vector<std::string> default_prefixes);
 std::vector<Route> key_routes();
 std::vector<Route> lease_routes();
 std::vector<Route> config_routes();

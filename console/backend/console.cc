@@ -14,9 +14,8 @@ constexpr std::size_t kBodyBytesMax = std::size_t{8} << 20U;
 
 std::vector<Route> all_routes(const ConsoleOptions& options) {
   std::vector<Route> routes;
-  for (const auto& group :
-       {service_routes(options.registry_prefix), lock_routes(options.lock_prefixes, options.registry_prefix),
-        key_routes(), lease_routes(), config_routes(), usage_routes(options.scan_usage)})
+  for (const auto& group : {service_routes(options.registry_prefix), lock_routes(options.lock_prefixes), key_routes(),
+                            lease_routes(), config_routes(), usage_routes(options.scan_usage)})
     routes.insert(routes.end(), group.begin(), group.end());
   return routes;
 }

@@ -72,31 +72,23 @@ Json lock_json(const conclave::LockQueue& lock, HolderTimes& times) {
           {"contender_count", lock.contenders.size()}};
 }
 
-std::vector<conclave::LockQueue> search_locks(const conclave::Client& client, const std::string& prefix,
-                                              const std::string& registry_prefix) {
+std::vector<conclave::LockQueue> search_locks(const conclave::Client& client, const std::string& prefix) {
   if (const std::int64_t count = count_keys(client, prefix); count > kSearchedKeysMax) {
     throw ApiError(HttpStatus::kBadRequest, "the prefix \"" + prefix + "\" has " + std::to_string(count) +
                                                 " keys, and at most " + std::to_string(kSearchedKeysMax) +
                                                 " are searched for locks; enter a longer prefix");
   }
-  auto locks = conclave::list_locks(client, prefix).or_throw();
-  // A leased record whose ID is hexadecimal has the shape of a lock's key.
-  std::erase_if(locks, [&](const conclave::LockQueue& lock) {
-    return lock.name.starts_with("/services/") || (registry_prefix != "/" && lock.name.starts_with(registry_prefix)) ||
-           lock.name.starts_with("/config-releases/");
-  });
-  return locks;
+  return conclave::list_locks(client, prefix).or_throw();
 }
 
-Json get_locks(const Call& call, const std::vector<std::string>& default_prefixes, const std::string& registry_prefix,
-               HolderTimes& times) {
+Json get_locks(const Call& call, const std::vector<std::string>& default_prefixes, HolderTimes& times) {
   const bool is_chosen = call.parameters.has("prefix");
   Json searched = Json::array();
   Json denied = Json::array();
   std::map<std::pair<std::string, conclave::LockKind>, conclave::LockQueue> found;
   for (const std::string& prefix : is_chosen ? std::vector{call.parameters.key("prefix")} : default_prefixes) {
     try {
-      for (const auto& lock : search_locks(call.client, prefix, registry_prefix)) found[{lock.name, lock.kind}] = lock;
+      for (const auto& lock : search_locks(call.client, prefix)) found[{lock.name, lock.kind}] = lock;
       searched.push_back(encode_key(prefix));
     } catch (const conclave::Exception& error) {
       if (is_chosen || error.error().code != conclave::Code::kPermissionDenied) throw;
@@ -122,10 +114,11 @@ Json release_lock(const Call& call) {
 
 }  // namespace
 
-std::vector<Route> lock_routes(std::vector<std::string> default_prefixes, const std::string& registry_prefix) {
+std::vector<Route> lock_routes(std::vector<std::string> default_prefixes) {
   return {{"/api/locks", RouteKind::kRead,
-           [prefixes = std::move(default_prefixes), registry_prefix, times = std::make_shared<HolderTimes>()](
-               const Call& call) { return get_locks(call, prefixes, registry_prefix, *times); }},
+           [prefixes = std::move(default_prefixes), times = std::make_shared<HolderTimes>()](const Call& call) {
+             return get_locks(call, prefixes, *times);
+           }},
           {"/api/lock/release", RouteKind::kWrite, release_lock}};
 }
 

@@ -164,7 +164,8 @@ class OneMember(ConsoleTest):
         lease = self.ctl("lease", "grant", 600).split()[1]
         self.addCleanup(self.ctl, "lease", "revoke", lease)
         for number in range(21):
-            self.members[0].post("/v3/kv/put", {"key": b64(f"many/{number}/1"), "lease": int(lease, 16)}, timeout=TIMEOUT)
+            key = b64(f"many/{number}/{int(lease, 16):x}")
+            self.members[0].post("/v3/kv/put", {"key": key, "lease": int(lease, 16)}, timeout=TIMEOUT)
         self.page.goto("/locks?prefix=many/")
         expect(self.row("holder")).to_have_count(20)
         self.button("Show more of 21 locks").click()

@@ -25,9 +25,8 @@ struct LockQueue {
   std::map<Token, std::string> values = {};  // of the candidates of an Election; empty for a lock
 };
 
-// Returns the locks whose names begin with `prefix`, sorted by name, at one revision. The kind is inferred from the
-// keys: a Mutex whose name ends in /read, /write or /holders is taken for a SharedMutex or Semaphore.
-// The timeout applies to each request.
+// Returns the locks whose names begin with `prefix`, sorted by name, at one revision. It recognizes the keys of
+// this SDK and of etcd's Go client. The timeout applies to each request.
 Result<std::vector<LockQueue>> list_locks(const Client& client, std::string_view prefix, const CallOptions& call = {});
 
 }  // namespace v1

@@ -8,6 +8,7 @@
 #include "conclave/text.h"
 #include "runtime/host.h"
 #include "runtime/platform.h"
+#include "session/lease_requests.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -18,6 +19,9 @@ namespace {
 constexpr std::size_t kQuotedNameMax = 200;
 constexpr std::size_t kOwnerRecordMax = 4096;
 constexpr std::int64_t kSinceMillisMax = 9'000'000'000'000;  // system_clock overflows soon after
+constexpr std::size_t kNanosecondDigits = 19;                // of the Unix time, which names a key of etcd's Go RWMutex
+
+bool is_decimal(std::string_view text) { return !text.empty() && text.find_first_not_of("0123456789") == text.npos; }
 }  // namespace
 
 std::string encode_owner(std::string_view host, std::int64_t pid, std::chrono::system_clock::time_point since) {
@@ -64,6 +68,25 @@ Error blocked_by_data_key(const std::string& name, const KeyValue& kv) {
           .message = quote_name(name) + " is blocked by the data key " + quote_name(kv.key) +
                      ": every key below the name counts as a holder; use a name with no data below it, such as " +
                      quote_name("locks/" + name)};
+}
+
+std::optional<ContenderKey> parse_contender_key(const KeyValue& kv) {
+  const std::string_view key = kv.key;
+  const std::size_t slash = key.rfind('/');
+  if (slash == key.npos || kv.lease == LeaseId{}) return std::nullopt;
+  const std::string_view parent = key.substr(0, slash);
+  const std::string_view id = key.substr(slash + 1);
+  const std::string lease = lease_name(kv.lease);
+  if (id == lease) return ContenderKey{.name = parent};
+
+  const std::string_view name = parent.substr(0, parent.rfind('/'));
+  const bool numbered = id.starts_with(lease + '-') && is_decimal(id.substr(lease.size() + 1));
+  if (numbered && parent.ends_with("/holders")) return ContenderKey{.name = name, .kind = LockKind::kSemaphore};
+  const bool reads = parent.ends_with("/read");
+  const bool timed = id.size() == kNanosecondDigits && is_decimal(id);
+  if ((numbered || timed) && (reads || parent.ends_with("/write")))
+    return ContenderKey{.name = name, .kind = LockKind::kSharedMutex, .reads = reads};
+  return std::nullopt;
 }
 
 std::string quote_name(std::string_view text) {

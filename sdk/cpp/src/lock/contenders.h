@@ -3,11 +3,13 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "conclave/contender.h"
+#include "conclave/lock_list.h"
 #include "conclave/result.h"
 #include "conclave/types.h"
 
@@ -31,6 +33,16 @@ Error blocked_by_data_key(const std::string& name, const KeyValue& kv);
 // commits are counted in a second key. That one is younger and is deleted with the first, so it blocks no one else.
 inline std::string marker_key(const std::string& key) { return key + "--0"; }
 inline bool is_marker_key(const KeyValue& kv) { return kv.key.ends_with("--0"); }
+
+// What the form of a contender's key shows. `name` points into the key.
+struct ContenderKey {
+  std::string_view name;
+  LockKind kind = LockKind::kMutex;
+  bool reads = false;
+};
+
+// Returns nothing unless this SDK or etcd's Go client would give a holder or waiter this key with this lease.
+std::optional<ContenderKey> parse_contender_key(const KeyValue& kv);
 
 // In double quotes, escaped and truncated.
 std::string quote_name(std::string_view text);

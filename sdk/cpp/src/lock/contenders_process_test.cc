@@ -12,7 +12,9 @@
 
 #include "conclave/conclave.h"
 #include "conclave/lock_list.h"
+#include "conclave/nonblocking.h"
 #include "support/test_server.h"
+#include "support/test_timeout.h"
 #include "support/test_wait.h"
 
 namespace conclave::contenders_process_test {
@@ -146,11 +148,36 @@ TEST_F(Contenders, AreListedByPrefixWithoutASession) {
   EXPECT_EQ(list_locks(client, "l/m/").or_throw().size(), 1U);
   EXPECT_TRUE(list_locks(client, "l/rw/write").or_throw().empty());
   EXPECT_TRUE(locks[0].values.empty());
-  client.put("e/b", "first", {.lease = two.lease()}).or_throw();
-  client.put("e/a", "second", {.lease = one.lease()}).or_throw();
+  const auto leader = Election(two, "e").campaign("first").or_throw();
+  nonblocking::campaign(Election(one, "e"), "second", {}, [](const Result<Leadership>& /*unused*/) {});
+  ASSERT_TRUE(keys_become(client, "e/", 2));
   const LockQueue election = list_locks(client, "e/").or_throw().at(0);
   EXPECT_EQ(election.values.at(election.contenders.at(0).token), "first");
   EXPECT_EQ(election.values.at(election.contenders.at(1).token), "second");
+}
+
+TEST_F(Contenders, AreListedByTheFormOfTheirKeys) {
+  std::vector<Lock> held;
+  for (const char* name : {"report/holders", "report/read", "report/write"})
+    held.push_back(Mutex(one, name).lock().or_throw());
+  client.put("shared/read/1772366400123456789", "", {.lease = one.lease()}).or_throw();  // etcd's Go RWMutex
+  for (const char* key : {"workers/1", "workers/a-1", "workers/read/1", "workers/holders/1"})
+    client.put(key, "idle", {.lease = one.lease()}).or_throw();
+  const auto inside = DoubleBarrier(one, "barrier", 1).enter().or_throw();
+
+  std::string listed;
+  for (const LockQueue& lock : list_locks(client, "").or_throw())
+    listed += lock.name + (lock.kind == LockKind::kMutex ? " mutex " : " other ") + summary(lock.contenders) + "; ";
+  EXPECT_EQ(listed, "report/holders mutex W; report/read mutex W; report/write mutex W; shared other R; ");
+}
+
+TEST_F(Contenders, ASemaphoresTimeoutNamesTheHolderAndNotReentrance) {
+  const testing::TimeoutClient waiter(server);
+  const Semaphore semaphore(waiter.session(), "s", 1);
+  const auto held = semaphore.acquire().or_throw();
+  const Error late = waiter.time_out([&](const CallOptions& call) { return semaphore.acquire(call); });
+  EXPECT_EQ(late.message, "timed out waiting for a permit of \"s\": the oldest permit is held by " +
+                              to_string(Semaphore(one, "s", 1).contenders().or_throw().at(0)));
 }
 
 TEST_F(Contenders, ExcludeEtcdctlInBothDirections) {

@@ -18,6 +18,11 @@ constexpr std::size_t kLookupsAtOnce = 4;
 
 constexpr const char* kOwnSession = "; that is this very session, and locks are not re-entrant";
 
+// One session may hold several permits, and candidates are meant to wait.
+bool waits_for_itself(const LockSpec& spec, const KeyValue& holder, LeaseId own) {
+  return holder.lease == own && spec.kind != HoldKind::kPermit && spec.kind != HoldKind::kLeadership;
+}
+
 // The writer that blocks a reader may itself be waiting, unless it is known to be the oldest key.
 std::string describe_blocker(const LockSpec& spec, const KeyValue& kv, bool oldest) {
   if (spec.kind == HoldKind::kLeadership)
@@ -78,7 +83,7 @@ class HolderLookup::Reader : public std::enable_shared_from_this<Reader> {
     std::string text = "still waiting " + spec_.subject() + " after " + format_wait(core().tuning().long_wait) + ": ";
     const char* unknown = responded ? "it has just been released" : "the holder cannot be read";
     text += holder ? describe_blocker(spec_, *holder, true) : unknown;
-    if (holder && holder->lease == session_->lease()) text += kOwnSession;
+    if (holder && waits_for_itself(spec_, *holder, session_->lease())) text += kOwnSession;
     core().log(LogLevel::kWarning, std::move(text));
   }
 
@@ -129,7 +134,7 @@ std::string HolderLookup::describe(const std::optional<KeyValue>& blocker) const
   const std::optional<KeyValue> oldest = reader_ ? reader_->oldest() : std::nullopt;
   const std::optional<KeyValue>& named = oldest ? oldest : blocker;
   if (!named) return "";
-  const bool own = named->lease == session_->lease() && spec_.kind != HoldKind::kLeadership;
+  const bool own = waits_for_itself(spec_, *named, session_->lease());
   return describe_blocker(spec_, *named, oldest.has_value()) + (own ? kOwnSession : "");
 }
 

@@ -7,6 +7,7 @@
 
 #include "conclave/range_pager.h"
 #include "lock/contenders.h"
+#include "lock/other_kinds.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -18,18 +19,13 @@ constexpr std::int64_t kLockKeysPerPage = 1000;
 using QueuesByName = std::map<std::pair<std::string, LockKind>, LockQueue>;
 
 void add_lock_key(QueuesByName& queues, const KeyValue& kv) {
-  const std::size_t slash = kv.key.rfind('/');
-  if (slash == std::string::npos || internal::is_data_key(kv) || internal::is_marker_key(kv)) return;
-  std::string name = kv.key.substr(0, slash);
+  const auto key = internal::parse_contender_key(kv);
+  if (!key) return;
   Contender contender = internal::decode_contender(kv);
-  contender.shared = name.ends_with("/read");
-  LockKind kind = LockKind::kMutex;
-  if (contender.shared || name.ends_with("/write")) kind = LockKind::kSharedMutex;
-  if (name.ends_with("/holders")) kind = LockKind::kSemaphore;
-  if (kind != LockKind::kMutex) name.resize(name.rfind('/'));
-  LockQueue& queue = queues[{std::move(name), kind}];
+  contender.shared = key->reads;
+  LockQueue& queue = queues[{std::string(key->name), key->kind}];
   // The key of a lock has an owner record, or no value.
-  if (kind == LockKind::kMutex && !contender.since && !kv.value.empty()) queue.values[contender.token] = kv.value;
+  if (key->kind == LockKind::kMutex && !contender.since && !kv.value.empty()) queue.values[contender.token] = kv.value;
   queue.contenders.push_back(std::move(contender));
 }
 
@@ -51,7 +47,7 @@ Result<std::vector<LockQueue>> list_locks(const Client& client, std::string_view
     std::ranges::sort(contenders, {}, &Contender::token);
     std::size_t limit = 1;
     if (lock.second == LockKind::kSemaphore) {
-      auto stored = client.get(lock.first + "/limit", {.revision = pager.revision(), .call = call});
+      auto stored = client.get(internal::limit_key(lock.first), {.revision = pager.revision(), .call = call});
       if (!stored) return fail(std::move(stored.error()));
       const std::string text = (*stored).value_or(KeyValue{}).value;
       std::from_chars(text.data(), text.data() + text.size(), limit);  // leaves it unchanged if there is no number

@@ -1,0 +1,34 @@
+#include "lock/other_kinds.h"
+
+#include <utility>
+
+#include "lock/contenders.h"
+
+namespace conclave::inline v1::internal {
+
+namespace {
+constexpr std::int64_t kFirstCreatedKeys = 8;  // more than one, for an etcd client that waits behind data
+}
+
+Op read_first_created(RangeOptions range) {
+  range.limit = kFirstCreatedKeys;
+  range.order = SortOrder::kAscend;
+  range.sort_by = SortTarget::kCreate;
+  return op::range(std::move(range));
+}
+
+Status check_no_other_kind(const Hold& hold, LockKind kind, const TxnResult& result) {
+  const std::string& name = hold.name().name;
+  for (const OpResult& one : result.results) {
+    if (one.range() == nullptr) continue;
+    for (const KeyValue& kv : one.range()->kvs) {
+      if (hold.revision() != 0 && number(kv.create_revision) >= hold.revision()) continue;
+      const auto key = kv.key == limit_key(name) ? ContenderKey{name, LockKind::kSemaphore} : parse_contender_key(kv);
+      if (key && key->name == name && key->kind != kind)
+        return fail(Code::kFailedPrecondition, kv.key + " belongs to another kind of lock on " + name);
+    }
+  }
+  return {};
+}
+
+}  // namespace conclave::inline v1::internal
