@@ -34,7 +34,6 @@ Task<void> recall_predecessors(Waiter& waiter, Hold& hold, const Limit& limit) {
   RangeOptions ahead = oldest_key(hold.name().range);
   ahead.limit = kPredecessorsMax;
   ahead.revision = Revision{hold.revision() - 1};
-  ahead.keys_only = true;
   const auto found = co_await read_range(hold.session().core(), ahead, limit, Purpose::kRecipe);
   if (found) waiter.note_predecessors(found->kvs);
 }

@@ -7,6 +7,7 @@
 
 #include "client/calls/turns.h"
 #include "lock/contenders.h"
+#include "lock/other_kinds.h"
 #include "lock/waiter.h"
 
 namespace conclave::inline v1::internal {
@@ -18,7 +19,7 @@ constexpr std::int64_t kHoldersListedFirst = 128;  // with more keys, their coun
 class PermitWaiter final : public Waiter {
  public:
   PermitWaiter(Hold& hold, int limit)
-      : hold_(hold), limit_key_(hold.name().name + "/limit"), limit_(static_cast<std::size_t>(limit)) {}
+      : hold_(hold), limit_key_(limit_key(hold.name().name)), limit_(static_cast<std::size_t>(limit)) {}
 
   Txn request() const override;
   Result<Next> on_response(const TxnResult& result) override;
@@ -33,10 +34,11 @@ class PermitWaiter final : public Waiter {
  private:
   enum class Step : std::uint8_t { kEnqueue, kStoreLimit, kRead };
 
-  Op read_all() const { return op::range({.key = hold_.name().range, .prefix = true, .keys_only = true}); }
-  Op read_some() const {
-    return op::range({.key = hold_.name().range, .prefix = true, .limit = kHoldersListedFirst, .keys_only = true});
-  }
+  // These are not keys_only, because etcd 3.7 then omits the leases.
+  Op read_all() const { return op::range({.key = hold_.name().range, .prefix = true}); }
+  Op read_some() const { return op::range({.key = hold_.name().range, .prefix = true, .limit = kHoldersListedFirst}); }
+  Txn store_limit() const;
+  Status on_limit_response(const TxnResult& result);
   Status advance(const TxnResult& result);
   Task<Result<std::optional<Revision>>> find_room(Limit limit);
 
@@ -46,7 +48,35 @@ class PermitWaiter final : public Waiter {
   Step step_ = Step::kEnqueue;
   std::map<std::string, std::int64_t> older_;  // with their create revisions
   Revision watch_from_{};
+  // From the last attempt to store the limit.
+  KeyValue oldest_below_name_;
+  std::int64_t checked_at_ = 0;
 };
+
+// Other kinds of lock are refused once the limit exists, so only its creation has to look for them. A new mutex or
+// writer is refused as long as any older key remains, but a new reader is not.
+Txn PermitWaiter::store_limit() const {
+  const std::string all = hold_.name().name + "/";
+  const std::string readers = all + "read/";
+  const KeyValue& oldest = oldest_below_name_;
+  return Txn()
+      .when(compare::missing(limit_key_), compare::create_revision(readers).all_with_prefix() < checked_at_ + 1,
+            oldest.key.empty() ? compare::create_revision(all).all_with_prefix() == 0
+                               : compare::create_revision(oldest.key) == oldest.create_revision)
+      .then(op::put(limit_key_, std::to_string(limit_)))
+      .otherwise(op::get(limit_key_), read_first_created({.key = all, .prefix = true}),
+                 read_first_created({.key = readers, .prefix = true}));
+}
+
+Status PermitWaiter::on_limit_response(const TxnResult& result) {
+  if (result.succeeded || key_in(result, 0).version != 0) {
+    step_ = Step::kEnqueue;
+    return {};
+  }
+  oldest_below_name_ = key_in(result, 1);
+  checked_at_ = number(result.revision);
+  return check_no_other_kind(hold_, LockKind::kSemaphore, result);
+}
 
 Txn PermitWaiter::request() const {
   Txn txn;
@@ -55,7 +85,7 @@ Txn PermitWaiter::request() const {
         .then(hold_.put(), read_some())
         .otherwise(op::get(hold_.key()), read_all(), op::get(limit_key_));
   } else if (step_ == Step::kStoreLimit) {
-    txn.when(compare::missing(limit_key_)).then(op::put(limit_key_, std::to_string(limit_)));
+    txn = store_limit();
   } else {  // also proves that our own key still exists, so the lease is alive at that revision
     txn.when(compare::create_revision(hold_.key()) == hold_.revision()).then(read_all());
   }
@@ -64,12 +94,11 @@ Txn PermitWaiter::request() const {
 
 // Handles the response to kEnqueue or kStoreLimit. The step is kRead once the key exists.
 Status PermitWaiter::advance(const TxnResult& result) {
-  const auto own = range_result(result, 0);
-  if (step_ == Step::kEnqueue && (result.succeeded || (own && !(*own)->kvs.empty()))) {
+  if (step_ == Step::kStoreLimit) return on_limit_response(result);
+  if (result.succeeded || key_in(result, 0).version != 0) {
     step_ = Step::kRead;
     return hold_.created(result);
   }
-  if (std::exchange(step_, Step::kEnqueue) == Step::kStoreLimit) return {};
   const auto limit = range_result(result, 2);
   if (!limit) return fail(limit.error());
   if ((*limit)->kvs.empty()) {

@@ -12,6 +12,7 @@
 
 #include "lock/contenders.h"
 #include "lock/holder_lookup.h"
+#include "lock/other_kinds.h"
 #include "lock/waiter.h"
 
 namespace conclave::inline v1::internal {
@@ -33,6 +34,8 @@ class QueueWaiter final : public Waiter {
   enum class Step : std::uint8_t { kEnqueue, kDeleteStale, kReadPredecessor, kReadOldest };
 
   Op read_oldest(std::int64_t limit = 1) const;
+  Txn with_other_kinds(Txn txn) const;
+  Status check_other_kinds(const TxnResult& result) const;
   bool found_stale_key(const TxnResult& result);
   bool found_stale_marker(const TxnResult& result);
   Txn delete_stale_key() const;
@@ -56,6 +59,22 @@ Op QueueWaiter::read_oldest(std::int64_t limit) const {
   RangeOptions oldest = oldest_key(hold_.name().range);
   oldest.limit = limit;
   return op::range(std::move(oldest));
+}
+
+// For a reader, also reads the keys of mutexes and semaphores. They all sort before those of the readers.
+Txn QueueWaiter::with_other_kinds(Txn txn) const {
+  if (sees_own_key() || local_from_ != 0) return txn;
+  const std::string& name = hold_.name().name;
+  for (const Op& read :
+       {read_first_created({.key = name + "/", .range_end = name + "/read/"}), op::get(limit_key(name))}) {
+    txn.then(read);
+    if (step_ == Step::kEnqueue) txn.otherwise(read);
+  }
+  return txn;
+}
+
+Status QueueWaiter::check_other_kinds(const TxnResult& result) const {
+  return sees_own_key() ? Status() : check_no_other_kind(hold_, LockKind::kSharedMutex, result);
 }
 
 // Adopting the key of an earlier hold would take over its place in the queue, its token and its value.
@@ -92,7 +111,7 @@ Txn QueueWaiter::request() const {
     txn.when(compare::missing(hold_.key()))
         .then(hold_.put(), read_oldest(kPredecessorsMax))
         .otherwise(op::get(hold_.key()), read_oldest());
-    return txn;
+    return with_other_kinds(std::move(txn));
   }
   RangeOptions older = oldest_key(hold_.name().range);
   older.max_create_revision = Revision{(skipped_marker_ != 0 ? skipped_marker_ : hold_.revision()) - 1};
@@ -102,7 +121,7 @@ Txn QueueWaiter::request() const {
     older.serializable = local_from_ != 0;
   }
   txn.when(compare::create_revision(hold_.key()) == hold_.revision()).then(op::range(std::move(older)));
-  return txn;
+  return with_other_kinds(std::move(txn));
 }
 
 // A data key fails the wait only once it is the oldest key: until then, the holder that wrote it may still delete it.
@@ -123,6 +142,7 @@ Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
   }
   const auto range = range_result(result, step == Step::kEnqueue ? 1 : 0);
   if (!range) return fail(range.error());
+  if (auto alone = check_other_kinds(result); !alone) return fail(std::move(alone.error()));
   note_predecessors((*range)->kvs);
   if ((*range)->kvs.empty() || number((*range)->kvs.front().create_revision) >= hold_.revision())
     return Next::kAcquired;
@@ -201,6 +221,7 @@ Task<Result<bool>> QueueWaiter::try_acquire(Limit limit) {
   txn.when(compare::create_revision(hold_.name().range).all_with_prefix() == 0, compare::missing(hold_.key()))
       .then(hold_.put())
       .otherwise(op::get(hold_.key()), read_oldest());
+  txn = with_other_kinds(std::move(txn));
   auto result = co_await hold_.run(txn, limit);
   while (result && (found_stale_key(*result) || found_stale_marker(*result))) {
     result = co_await hold_.run(delete_stale_key(), limit);
@@ -211,6 +232,7 @@ Task<Result<bool>> QueueWaiter::try_acquire(Limit limit) {
   const auto oldest = range_result(*result, 1);
   if (result->succeeded || (own && !(*own)->kvs.empty())) {
     if (auto created = hold_.created(*result); !created) co_return fail(std::move(created.error()));
+    if (auto alone = check_other_kinds(*result); !alone) co_return fail(std::move(alone.error()));
     if (result->succeeded) co_return true;
     // If the key cannot be told from that of an earlier lock(), it may be behind others.
     if (!oldest) co_return fail(oldest.error());
