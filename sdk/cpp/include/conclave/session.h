@@ -28,7 +28,8 @@ enum class SessionState : std::uint8_t {
 
 struct SessionOptions {
   std::chrono::seconds ttl{10};  // 1 s to 1 day; the server may grant more
-  // On a callback thread, one at a time. Not for what must stop at once: that is lost().
+  // On a callback thread, one at a time, and only while a copy of the Session exists. Not for what must stop at once:
+  // that is lost().
   std::function<void(SessionState, const std::string& why)> on_state = nullptr;
   CallOptions call = {};  // of open
   // After a loss, obtains a new lease in the background, retrying until the session is closed. on_state reports kLost,
@@ -41,12 +42,13 @@ struct SessionOptions {
 class [[nodiscard]] Session {
  public:
   static Result<Session> open(const Client& client, SessionOptions options = {});
-  // Copies share the session, which ends when the last one is destroyed or any of them is closed.
+  // Copies share the session, and so does everything that is made from it, such as a Mutex, Lock or Leadership. It ends
+  // when the last of these is destroyed, or when any copy is closed.
   Session(const Session&);
   Session& operator=(const Session&);
   Session(Session&&) noexcept;
   Session& operator=(Session&&) noexcept;
-  ~Session();  // the last copy ends the session and its locks; the lease is revoked in the background
+  ~Session();  // if that ends the session, its lease is revoked in the background
 
   std::stop_token lost() const;  // fires on a thread of its own
   bool held() const;             // reads the clock: exact even when no thread has run

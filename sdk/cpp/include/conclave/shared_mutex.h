@@ -27,12 +27,11 @@ inline namespace v1 {
 class SharedMutex {
  public:
   SharedMutex(const Session& session, std::string name);
-  SharedMutex(Session&&, std::string) = delete;  // a temporary session would end at once
 
   // Wait their turn, without limit unless `call` sets one; end early with kAborted when the session is lost and has no
   // `reopen`. Threads of one session are like any others: they share for reading, and exclude each other for writing. A
-  // thread that reads and asks for writing waits for itself. kFailedPrecondition: another program uses a name below
-  // this one, or a Mutex of the same name.
+  // thread that reads and asks for writing waits for itself. kFailedPrecondition: another program uses this name for
+  // another kind of lock or, for a writer, uses a name below it.
   Result<Lock> lock(CallOptions call = {}) const;
   Result<Lock> lock_shared(CallOptions call = {}) const;
 

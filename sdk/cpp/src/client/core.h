@@ -49,6 +49,7 @@ class Login;
 class MemberFollower;
 class Probes;
 class Secrets;
+class SessionLifetime;
 class SessionSource;
 class WatchHub;
 
@@ -249,6 +250,7 @@ struct Access {
   static Core& core(const Client& client) { return *client.handle_->core(); }
   static const std::shared_ptr<Handle>& handle(const Session& session);
   static const std::shared_ptr<SessionSource>& source(const Session& session);
+  static const std::shared_ptr<SessionLifetime>& lifetime(const Session& session);
 
   // Creates a public object from its private parts, and returns them.
   template <class Public, class... Args>

@@ -154,7 +154,7 @@ void CandidateCore::on_grant_failed(const Error& error) { trouble(to_string(erro
 void CandidateCore::lead(std::unique_ptr<Hold> hold, const std::stop_token& stop) {
   Holds holds;
   holds.push_back(std::move(hold));
-  auto mine = Access::make<Leadership>(nullptr, std::move(holds));
+  auto mine = Access::make<Leadership>(nullptr, nullptr, std::move(holds));
   const auto ownership = Access::impl(mine).held->ownership();
   {
     Lock lock(mutex_);

@@ -66,14 +66,14 @@ Task<Result<std::shared_ptr<SessionCore>>> live_session(const SessionSource& sou
 }
 
 Claim::Claim(const Session& session, Result<std::vector<LockSpec>> specs)
-    : handle_(Access::handle(session)), source_(Access::source(session)), specs_(std::move(specs)) {}
+    : handle_(Access::handle(session)), lifetime_(Access::lifetime(session)), specs_(std::move(specs)) {}
 
 Claim::Claim(const Session& session, LockSpec spec) : Claim(session, checked(std::move(spec))) {}
 
 Task<Result<Holds>> Claim::holds(Mode mode, Limit limit, std::string value) const {
   auto specs = specs_;
   if (specs) specs->front().value = std::move(value);
-  return run(source_, std::move(specs), mode, std::move(limit));
+  return run(lifetime_->source(), std::move(specs), mode, std::move(limit));
 }
 
 Task<Result<Holds>> Claim::run(std::shared_ptr<SessionSource> source, Result<std::vector<LockSpec>> specs, Mode mode,

@@ -14,7 +14,7 @@
 #include "conclave/result.h"
 #include "lock/held_keys.h"
 #include "lock/lock_spec.h"
-#include "session/session_source.h"
+#include "session/session_lifetime.h"
 
 namespace conclave::inline v1::internal {
 
@@ -23,8 +23,8 @@ constexpr std::size_t kAsyncAcquisitionsMax = 32768;  // per Session; leaves hal
 // Returns a live session, waiting for the replacement of a lost one.
 Task<Result<std::shared_ptr<SessionCore>>> live_session(const SessionSource& source, const LockSpec& spec, Limit limit);
 
-// If the session reopens, an acquisition starts again on the new lease. Its tasks keep neither this object nor the
-// client alive. Thread-safe.
+// If the session reopens, an acquisition starts again on the new lease. It keeps the session and the client alive,
+// and its tasks keep none of the three. Thread-safe.
 class Claim {
  public:
   // The names are acquired in the order of `specs`, which is not empty unless it is an error.
@@ -36,11 +36,11 @@ class Claim {
   // `Held` is Lock, MultiLock or Leadership. `value` is that of a campaign.
   template <class Held>
   Task<Result<Held>> acquire(const CallOptions& call, std::string value = {}) const {
-    return as<Held, Held>(handle_, holds(Mode::kWait, Limit::of(call), std::move(value)));
+    return as<Held, Held>(handle_, lifetime_, holds(Mode::kWait, Limit::of(call), std::move(value)));
   }
   template <class Held>
   Task<Result<std::optional<Held>>> try_acquire(const CallOptions& call, std::string value = {}) const {
-    return as<std::optional<Held>, Held>(handle_,
+    return as<std::optional<Held>, Held>(handle_, lifetime_,
                                          holds(Mode::kTry, Limit(call, core().call_timeout()), std::move(value)));
   }
 
@@ -60,7 +60,8 @@ class Claim {
                                       Mode mode, Limit limit);
 
   template <class T, class Held>
-  static Task<Result<T>> as(std::weak_ptr<Handle> client, Task<Result<Holds>> acquisition) {
+  static Task<Result<T>> as(std::weak_ptr<Handle> client, std::weak_ptr<SessionLifetime> session,
+                            Task<Result<Holds>> acquisition) {
     auto holds = co_await Task<Result<Holds>>(std::move(acquisition));
     if (!holds) co_return fail(std::move(holds.error()));
     if constexpr (!std::is_same_v<T, Held>) {
@@ -68,11 +69,13 @@ class Claim {
     }
     auto handle = client.lock();
     if (!handle) co_return fail(Core::closed_error());
-    co_return T(Access::make<Held>(std::move(handle), std::move(*holds)));
+    auto lifetime = session.lock();
+    if (!lifetime) co_return fail(SessionLifetime::ended_error());
+    co_return T(Access::make<Held>(std::move(handle), std::move(lifetime), std::move(*holds)));
   }
 
   const std::shared_ptr<Handle> handle_;
-  const std::shared_ptr<SessionSource> source_;
+  const std::shared_ptr<SessionLifetime> lifetime_;
   const Result<std::vector<LockSpec>> specs_;
 };
 

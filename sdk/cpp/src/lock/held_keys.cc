@@ -4,8 +4,9 @@
 
 namespace conclave::inline v1::internal {
 
-HeldKeys::HeldKeys(Holds holds)
-    : keys_(keys_of(holds)),
+HeldKeys::HeldKeys(std::shared_ptr<SessionLifetime> session, Holds holds)
+    : session_(std::move(session)),
+      keys_(keys_of(holds)),
       kind_(holds.front()->kind()),
       released_error_{
           .code = Code::kAborted,
@@ -71,6 +72,7 @@ Task<Status> HeldKeys::remove(Releasing releasing, Limit limit) {
   ownership_->end();
   const std::vector<Op> nothing_else;
   Status removed = co_await Hold::remove(holds_, nothing_else, limit);
+  if (!removed && removed.error().code == Code::kAborted) ownership_->log_loss();
   finish_release();
   co_return removed;
 }

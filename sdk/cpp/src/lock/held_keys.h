@@ -10,13 +10,15 @@
 #include "lock/fenced_writer.h"
 #include "lock/hold.h"
 #include "lock/ownership.h"
+#include "session/session_lifetime.h"
 
 namespace conclave::inline v1::internal {
 
 // Its tasks keep it alive, so the keys are released after the last of them. Thread-safe.
 class HeldKeys : public std::enable_shared_from_this<HeldKeys> {
  public:
-  explicit HeldKeys(Holds holds);  // at least one, all of the same session
+  // `holds` has at least one, and all are of the same session. `session` is null inside a Candidate.
+  HeldKeys(std::shared_ptr<SessionLifetime> session, Holds holds);
   ~HeldKeys();
   HeldKeys(const HeldKeys&) = delete;
   HeldKeys& operator=(const HeldKeys&) = delete;
@@ -56,6 +58,7 @@ class HeldKeys : public std::enable_shared_from_this<HeldKeys> {
   void finish_release();
   void drop_holds();
 
+  const std::shared_ptr<SessionLifetime> session_;
   const std::vector<LockKey> keys_;
   const HoldKind kind_;
   const TimePoint acquired_at_ = BootClock::now();
@@ -69,8 +72,8 @@ class HeldKeys : public std::enable_shared_from_this<HeldKeys> {
 
 // The Impl of those three classes. Only this keeps the client running.
 struct HeldHandle {
-  HeldHandle(std::shared_ptr<Handle> client, Holds holds)
-      : handle(std::move(client)), held(std::make_shared<HeldKeys>(std::move(holds))) {}
+  HeldHandle(std::shared_ptr<Handle> client, std::shared_ptr<SessionLifetime> session, Holds holds)
+      : handle(std::move(client)), held(std::make_shared<HeldKeys>(std::move(session), std::move(holds))) {}
 
   Core& core() const { return held->core(); }
 

@@ -31,8 +31,6 @@ Status check_not_below(const LockName& name, const std::string& key) {
       key + " belongs to " + (slashes >= name.parts ? "a name nested under " : "another kind of lock on ") + name.name);
 }
 
-namespace {
-
 const char* name_of(HoldKind kind) {
   switch (kind) {
     case HoldKind::kLock:
@@ -48,8 +46,6 @@ const char* name_of(HoldKind kind) {
   }
   return "";
 }
-
-}  // namespace
 
 std::string_view metric_kind(HoldKind kind) {
   switch (kind) {

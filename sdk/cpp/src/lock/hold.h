@@ -35,6 +35,7 @@ enum class HoldKind : std::uint8_t { kLock, kWriteLock, kReadLock, kLeadership, 
 // Whether the key's value describes the owning process.
 inline bool names_owner(HoldKind kind) { return kind != HoldKind::kLeadership && kind != HoldKind::kPresence; }
 
+const char* name_of(HoldKind kind);           // "the lock ", "the permit " and so on
 std::string_view metric_kind(HoldKind kind);  // the label in the metrics
 
 // kFailedPrecondition if `key`, which is in the range, belongs to a name below, or to a recipe with other keys.

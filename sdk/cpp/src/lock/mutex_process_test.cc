@@ -238,15 +238,5 @@ TEST(Mutex, GoesOnWaitingThroughARestartOfTheServer) {
   EXPECT_TRUE(lock.held());
 }
 
-TEST(Lock, OutlivesItsSessionOnlyAsALostOne) {
-  TestServer server;
-  const Client client = server.client();
-  auto session = std::make_unique<Session>(Session::open(client).or_throw());
-  auto lock = Mutex(*session, "l").lock().or_throw();
-  session.reset();
-  EXPECT_FALSE(lock.held());
-  EXPECT_EQ(lock.unlock().error().code, Code::kAborted);
-}
-
 }  // namespace
 }  // namespace conclave::mutex_test

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/calls/waits.h"
+#include "lock/contenders.h"
 #include "lock/removal.h"
 #include "runtime/weak_call.h"
 
@@ -13,7 +14,7 @@ constexpr std::chrono::milliseconds kLossSignalledWithin{100};  // longer only b
 }
 
 Ownership::Ownership(const Holds& holds)
-    : session_(holds.front()->session().shared_from_this()), keys_(keys_of(holds)) {
+    : session_(holds.front()->session().shared_from_this()), keys_(keys_of(holds)), kind_(holds.front()->kind()) {
   for (const auto& hold : holds) {
     watches_.push_back({.key = hold->key(), .from = Revision{hold->verified() + 1}, .puts = false});
     vanished_.push_back(hold->vanished());
@@ -50,7 +51,15 @@ void Ownership::on_list(const Listing& listing) {
   }
 }
 
+void Ownership::log_loss() {
+  if (session_->closed() || loss_logged_.exchange(true)) return;
+  std::string names;
+  for (const LockKey& key : keys_) names += (names.empty() ? "" : ", ") + quote_name(key.name);
+  session_->core().log(LogLevel::kWarning, name_of(kind_) + names + " was lost: " + why());
+}
+
 void Ownership::on_session_lost() {
+  if (!ended_) log_loss();
   session_->core().firing().fire(lost_);
   end();
 }
@@ -90,7 +99,9 @@ void Ownership::resume() {
   gone();
 }
 
-std::string Ownership::why() const { return gone_ ? "its key was removed" : "the session is lost: " + session_->why(); }
+std::string Ownership::why() const {
+  return gone_ || session_->held() ? "its key was removed" : "the session is lost: " + session_->why();
+}
 
 void Ownership::gone() {
   {
@@ -104,6 +115,7 @@ void Ownership::gone() {
   }
   if (const LockKey& first = keys_.front(); first.marker != first.key) remove_in_background(session_, first, {});
   session_->check_now();  // most likely its lease is gone
+  log_loss();
   session_->core().firing().fire(lost_);
 }
 

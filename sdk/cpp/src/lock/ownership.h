@@ -33,6 +33,8 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
 
   // For a call that is about to return kAborted: afterwards, held() is false and lost() has fired.
   Task<void> await_loss();
+  // Logs a warning, unless it has done so before or the program has closed the session.
+  void log_loss();
 
   bool held() const { return !suspended_ && !gone_ && !ended_ && session_->held(); }
   std::stop_token lost() const { return lost_.get_token(); }
@@ -47,9 +49,11 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
 
   const std::shared_ptr<SessionCore> session_;
   const std::vector<LockKey> keys_;
+  const HoldKind kind_;
   std::vector<WatchOptions> watches_;
   std::vector<std::stop_token> vanished_;
   std::stop_source lost_;
+  std::atomic<bool> loss_logged_{false};
   // Written under the mutex.
   std::atomic<bool> gone_{false};
   std::atomic<bool> ended_{false};

@@ -1,9 +1,14 @@
 // An operator deletes the key of a held lock, permit, leadership or place in a barrier.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <string>
 #include <thread>
+#include <vector>
 
+#include "client/core.h"
 #include "conclave/conclave.h"
+#include "runtime/guarded.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
@@ -80,6 +85,73 @@ TEST_F(DeletedKey, UnlockingIsNoLoss) {
   std::this_thread::sleep_for(500ms);
   EXPECT_TRUE(lock.unlock());
   EXPECT_FALSE(eventually([&] { return lock.lost().stop_requested(); }, 200ms));
+}
+
+class LossWarnings : public ::testing::Test {
+ protected:
+  // Closes the client, which delivers its log, and returns the sorted warnings that are not about a session.
+  std::vector<std::string> warnings() {
+    internal::Access::core(client).tuning().farewell = 1h;
+    client.close().or_throw();
+    const internal::MutexGuard lock(mutex);
+    std::ranges::sort(lines);
+    return lines;
+  }
+
+  void note(const LogLine& line) {
+    const internal::MutexGuard lock(mutex);
+    if (line.level == LogLevel::kWarning && line.text.starts_with("the ")) lines.emplace_back(line.text);
+  }
+
+  internal::AnnotatedMutex mutex;
+  std::vector<std::string> lines CONCLAVE_GUARDED_BY(mutex);
+  testing::TestServer server;
+  const Client admin = server.client();
+  Client client =
+      Client::open({.endpoints = {server.endpoint()}, .log = [this](auto& line) { note(line); }}).or_throw();
+  Session session = Session::open(client, {.ttl = 600s}).or_throw();
+};
+
+TEST_F(LossWarnings, NameEachDeletedKeyOnceHoweverItIsNoticed) {
+  Lock watched = Mutex(session, "held/a").lock().or_throw();
+  Leadership committing = Election(session, "held/b").campaign("v").or_throw();
+  Lock unlocking = Semaphore(session, "held/c", 1).acquire().or_throw();
+  MultiLock finishing = MultiMutex(session, {"held/d", "held/e"}).lock().or_throw();
+  admin.del("held/", {.prefix = true}).or_throw();
+  EXPECT_FALSE(committing.commit(Txn()));
+  EXPECT_FALSE(committing.resign());
+  EXPECT_FALSE(unlocking.unlock());
+  EXPECT_FALSE(finishing.commit_and_unlock(Txn()));
+  ASSERT_TRUE(eventually([&] { return watched.lost().stop_requested(); }));
+  EXPECT_FALSE(watched.unlock());
+  EXPECT_EQ(warnings(), (std::vector<std::string>{R"(the leadership "held/b" was lost: its key was removed)",
+                                                  R"(the lock "held/a" was lost: its key was removed)",
+                                                  R"(the lock "held/d", "held/e" was lost: its key was removed)",
+                                                  R"(the permit "held/c" was lost: its key was removed)"}));
+}
+
+TEST_F(LossWarnings, NameEachHoldOfARevokedLeaseOnce) {
+  const Lock lock = Mutex(session, "a").lock().or_throw();
+  const Leadership leadership = Election(session, "b").campaign("v").or_throw();
+  revoke_lease(admin, session.lease()).or_throw();
+  ASSERT_TRUE(eventually([&] { return session.lost().stop_requested(); }));
+  ASSERT_TRUE(eventually([&] { return lock.lost().stop_requested() && leadership.lost().stop_requested(); }));
+  const auto logged = warnings();
+  ASSERT_EQ(logged.size(), 2U);
+  EXPECT_TRUE(logged[0].starts_with(R"(the leadership "b" was lost: )")) << logged[0];
+  EXPECT_TRUE(logged[1].starts_with(R"(the lock "a" was lost: )")) << logged[1];
+}
+
+TEST_F(LossWarnings, OmitWhatTheProgramEndsItself) {
+  Mutex(session, "a").lock().or_throw().unlock().or_throw();
+  Mutex(session, "a").lock().or_throw().commit_and_unlock(Txn()).or_throw();
+  Lock released = Mutex(session, "a").lock().or_throw();
+  released.unlock().or_throw();
+  EXPECT_FALSE(released.commit(Txn()));
+  Lock closed = Mutex(session, "b").lock().or_throw();
+  session.close().or_throw();
+  EXPECT_FALSE(closed.unlock());
+  EXPECT_EQ(warnings(), std::vector<std::string>());
 }
 
 }  // namespace

@@ -20,8 +20,9 @@ namespace {
 // A participant that is inside a round.
 class Participant {
  public:
-  Participant(Holds own, Revision opened)
-      : name_(own.front()->name()),
+  Participant(std::shared_ptr<SessionLifetime> session, Holds own, Revision opened)
+      : session_(std::move(session)),
+        name_(own.front()->name()),
         opened_(opened),
         ownership_(std::make_shared<Ownership>(own)),
         own_(std::move(own)) {
@@ -106,6 +107,7 @@ class Participant {
     co_return removed;
   }
 
+  const std::shared_ptr<SessionLifetime> session_;
   const LockName name_;
   const Revision opened_;  // later keys wait for the next round
   const std::shared_ptr<Ownership> ownership_;
@@ -121,8 +123,10 @@ using internal::Limit;
 
 class Presence::Impl {
  public:
-  Impl(std::shared_ptr<internal::Handle> client, internal::Holds own, Revision opened)
-      : handle(std::move(client)), participant(std::make_shared<internal::Participant>(std::move(own), opened)) {}
+  Impl(std::shared_ptr<internal::Handle> client, std::shared_ptr<internal::SessionLifetime> session,
+       internal::Holds own, Revision opened)
+      : handle(std::move(client)),
+        participant(std::make_shared<internal::Participant>(std::move(session), std::move(own), opened)) {}
 
   internal::Task<Status> leave(const CallOptions& call) const {
     return owning(participant, participant->leave(Limit::of(call)));
@@ -135,8 +139,8 @@ class Presence::Impl {
 namespace internal {
 namespace {
 
-Task<Result<Presence>> enter_barrier(std::weak_ptr<Handle> client, std::shared_ptr<SessionSource> source, LockSpec spec,
-                                     int count, Limit limit) {
+Task<Result<Presence>> enter_barrier(std::weak_ptr<Handle> client, std::weak_ptr<SessionLifetime> owner,
+                                     std::shared_ptr<SessionSource> source, LockSpec spec, int count, Limit limit) {
   if (count < 1) co_return fail(Code::kInvalidArgument, spec.name + ": the participant count must be at least 1");
   auto live = co_await live_session(*source, spec, limit);
   if (!live) co_return fail(std::move(live.error()));
@@ -154,7 +158,9 @@ Task<Result<Presence>> enter_barrier(std::weak_ptr<Handle> client, std::shared_p
   if (!arrived || !session.held()) {
     error = co_await acquisition_error(session, spec, limit, arrived, std::string());
   } else if (auto handle = client.lock()) {
-    co_return Access::make<Presence>(std::move(handle), std::move(own), *opened);
+    auto lifetime = owner.lock();
+    if (lifetime) co_return Access::make<Presence>(std::move(handle), std::move(lifetime), std::move(own), *opened);
+    error = SessionLifetime::ended_error();
   }
   if (may_count) error.outcome = Outcome::kMayHaveHappened;
   co_return fail(std::move(error));
@@ -180,18 +186,18 @@ class DoubleBarrier::Impl {
  public:
   Impl(const Session& session, std::string name, int count)
       : handle_(Access::handle(session)),
-        source_(Access::source(session)),
+        lifetime_(Access::lifetime(session)),
         spec_{.name = std::move(name), .kind = internal::HoldKind::kPresence},
         count_(count) {}
 
   internal::Core& core() const { return *handle_->core(); }
   internal::Task<Result<Presence>> enter(const CallOptions& call) const {
-    return internal::enter_barrier(handle_, source_, spec_, count_, Limit::of(call));
+    return internal::enter_barrier(handle_, lifetime_, lifetime_->source(), spec_, count_, Limit::of(call));
   }
 
  private:
   const std::shared_ptr<internal::Handle> handle_;
-  const std::shared_ptr<internal::SessionSource> source_;
+  const std::shared_ptr<internal::SessionLifetime> lifetime_;
   const internal::LockSpec spec_;
   const int count_;
 };

@@ -1,13 +1,12 @@
 #include "conclave/session.h"
 
-#include <atomic>
 #include <utility>
 
 #include "client/callback_owner.h"
 #include "client/calls/drivers.h"
 #include "conclave/nonblocking.h"
 #include "session/session_core.h"
-#include "session/session_source.h"
+#include "session/session_lifetime.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -53,28 +52,21 @@ class Session::Impl {
  public:
   Impl(std::shared_ptr<internal::Handle> client, std::shared_ptr<internal::CallbackOwner> callbacks,
        std::shared_ptr<internal::SessionSource> leases)
-      : handle(std::move(client)), source(std::move(leases)), callbacks_(std::move(callbacks)) {
-    closer_ = core().on_close(
-        [source = source] { source->stop_reopening()->lose("the client was closed", true, LogLevel::kInfo); });
-  }
+      : handle(std::move(client)),
+        source(std::move(leases)),
+        lifetime(std::make_shared<internal::SessionLifetime>(source)),
+        callbacks_(std::move(callbacks)) {}
   ~Impl() {
-    core().forget_close(closer_);
     // An inline handler must not start an on_state for which it would then wait on the timer thread.
     if (internal::HandlerQueue::in_bypass()) source->end_callbacks();
-    if (!orphaned_)
-      source->stop_reopening()->lose("the session was closed: its last copy was destroyed", true, LogLevel::kInfo);
-    source->end_callbacks();
+    lifetime = nullptr;
+    source->end_callbacks();  // even if a lock keeps the lease, because on_state may refer to the caller's variables
   }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
   internal::Core& core() const { return *handle->core(); }
   std::shared_ptr<internal::SessionCore> session() const { return source->current().session; }
-
-  void orphan() {
-    orphaned_ = true;
-    source->stop_reopening()->orphan();
-  }
 
   // Ends the session now; the task revokes its lease.
   internal::Task<Status> close(const CallOptions& call) const {
@@ -86,15 +78,17 @@ class Session::Impl {
 
   const std::shared_ptr<internal::Handle> handle;
   const std::shared_ptr<internal::SessionSource> source;
+  std::shared_ptr<internal::SessionLifetime> lifetime;
 
  private:
   const std::shared_ptr<internal::CallbackOwner> callbacks_;
-  std::uint64_t closer_ = 0;
-  std::atomic<bool> orphaned_{false};
 };
 
 const std::shared_ptr<internal::Handle>& Access::handle(const Session& session) { return session.impl_->handle; }
 const std::shared_ptr<internal::SessionSource>& Access::source(const Session& session) { return session.impl_->source; }
+const std::shared_ptr<internal::SessionLifetime>& Access::lifetime(const Session& session) {
+  return session.impl_->lifetime;
+}
 
 Session::Session(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Session::Session(const Session&) = default;
@@ -142,7 +136,7 @@ void nonblocking::close(Session& session, const CallOptions& call, Completion<vo
 }
 
 void Session::orphan() {
-  if (!impl_->core().forked()) impl_->orphan();
+  if (!impl_->core().forked()) impl_->lifetime->orphan();
 }
 
 }  // namespace v1

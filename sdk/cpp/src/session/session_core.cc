@@ -53,6 +53,11 @@ std::string SessionCore::why() const {
   return why_.empty() ? explained(kSilent) : why_;
 }
 
+bool SessionCore::closed() const {
+  std::scoped_lock lock(mutex_);
+  return closed_;
+}
+
 std::string SessionCore::explained(const std::string& why) const {
   return why == kSilent && !refusal_.empty() ? why + ": " + refusal_ : why;
 }
@@ -173,6 +178,7 @@ void SessionCore::lose(const std::string& why, bool revoke, LogLevel level) {
     std::scoped_lock lock(mutex_);
     if (state_ == SessionState::kLost) return;
     state_ = SessionState::kLost;
+    closed_ = level == LogLevel::kInfo;
     why_ = reason = explained(why);
     revoke = revoke && !orphaned_ && !keep_lease_;
     call = std::move(call_);

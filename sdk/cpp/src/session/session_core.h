@@ -50,6 +50,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   bool held() const;
   SessionState state() const;
   std::string why() const;  // it was lost
+  bool closed() const;      // it was ended on purpose, which lose() logs with kInfo
   // What a call ends with that needs the session. It finds out by the clock, perhaps before any timer: whoever gets
   // this finds lost() fired. Not with a lock held.
   Task<Error> loss();
@@ -94,6 +95,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   std::string refusal_;     // why the server refuses keepalives, until one is acknowledged
   TimePoint acknowledged_;  // sending time of the last keepalive that was
   TimePoint deadline_;      // held() ends and lost() fires here, a little before the lease can expire
+  bool closed_ = false;
   bool orphaned_ = false;
   bool keep_lease_ = false;
   bool asking_ = false;                // a keepalive is in flight
