@@ -37,6 +37,8 @@ struct SessionOptions {
   // Mutex, SharedMutex, Semaphore or Election waits for the new lease within the call's timeout, and queues again with
   // it.
   bool reopen = false;
+  // 3 to 100. More keepalives, whose retries are also quicker, let the session survive a longer outage.
+  int keepalives_per_ttl = 3;
 };
 
 class [[nodiscard]] Session {
@@ -55,6 +57,8 @@ class [[nodiscard]] Session {
   SessionState state() const;
   LeaseId lease() const;
   std::chrono::seconds ttl() const;  // as granted
+  // Returns how long held() stays true unless another keepalive is acknowledged, or zero if the session is lost.
+  std::chrono::milliseconds remaining() const;
   // Returns once held() is true, without limit unless `call` sets one. kAborted: lost, and it will not reopen.
   Status wait_ready(CallOptions call = {}) const;
 

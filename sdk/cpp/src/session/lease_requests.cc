@@ -44,11 +44,10 @@ Result<Request> lease_request(const Method& method, LeaseId lease) {
   return json_request(method, lease_body(lease), Effect::kIdempotent);
 }
 
-CallPolicy paced_for_ttl(Purpose purpose, std::chrono::seconds ttl, TimePoint deadline) {
-  const std::chrono::milliseconds millis = ttl;
+CallPolicy paced_for_ttl(Purpose purpose, std::chrono::milliseconds ttl, TimePoint deadline) {
   CallPolicy policy(purpose, deadline);
-  policy.delay_max = std::max(millis / 6, kLeaseAttemptMin);
-  policy.pause_max = std::max(millis / 20, std::chrono::milliseconds(50));
+  policy.delay_max = std::max(ttl / 6, kLeaseAttemptMin);
+  policy.pause_max = std::max(ttl / 20, std::chrono::milliseconds(50));
   return policy;
 }
 

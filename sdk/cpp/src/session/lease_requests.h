@@ -21,8 +21,11 @@ std::string lease_name(LeaseId lease);  // hexadecimal, as etcdctl prints it
 Json lease_body(LeaseId lease);
 Result<Request> lease_request(const Method& method, LeaseId lease);  // a keepalive or a revocation
 
+inline constexpr int kKeepalivesPerTtl = 3;  // the default, and the minimum
+inline constexpr int kKeepalivesPerTtlMax = 100;
+
 // With delays and pauses that are short enough for `ttl`.
-CallPolicy paced_for_ttl(Purpose purpose, std::chrono::seconds ttl, TimePoint deadline);
+CallPolicy paced_for_ttl(Purpose purpose, std::chrono::milliseconds ttl, TimePoint deadline);
 
 enum class Urgency : std::uint8_t {
   kOrdinary,  // a lease that a failed grant may have created is revoked in the background

@@ -17,6 +17,8 @@ namespace {
 Task<Result<Session>> grant_session(Core& core, std::weak_ptr<Handle> client, std::weak_ptr<CallbackOwner> callbacks,
                                     SessionOptions options, Limit limit) {
   if (auto checked = check_ttl(options.ttl); !checked) co_return fail(std::move(checked.error()));
+  if (options.keepalives_per_ttl < kKeepalivesPerTtl || options.keepalives_per_ttl > kKeepalivesPerTtlMax)
+    co_return fail(Code::kInvalidArgument, "keepalives_per_ttl: must be 3 to 100");
   auto granted = co_await request_grant(core, options.ttl, limit, Urgency::kOrdinary);
   if (!granted) co_return fail(std::move(granted.error()));
   auto handle = client.lock();
@@ -119,6 +121,7 @@ bool Session::held() const { return impl_->session()->held(); }
 SessionState Session::state() const { return impl_->session()->state(); }
 LeaseId Session::lease() const { return impl_->session()->lease(); }
 std::chrono::seconds Session::ttl() const { return impl_->session()->ttl(); }
+std::chrono::milliseconds Session::remaining() const { return impl_->session()->remaining(); }
 
 Status Session::wait_ready(CallOptions call) const {
   return block(impl_->core(), internal::wait_until_live(impl_->source, Limit::of(call)));

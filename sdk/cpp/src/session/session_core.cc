@@ -26,10 +26,12 @@ Status check_ttl(std::chrono::seconds ttl) {
   return fail(Code::kInvalidArgument, "ttl: must be 1 s to " + std::to_string(kTtlMax.count()) + " s");
 }
 
-SessionCore::SessionCore(std::shared_ptr<Core> core, const GrantedLease& granted, Listener listener)
+SessionCore::SessionCore(std::shared_ptr<Core> core, const GrantedLease& granted, int keepalives_per_ttl,
+                         Listener listener)
     : core_(std::move(core)),
       lease_(granted.lease.id),
       ttl_(granted.lease.ttl),
+      keepalives_per_ttl_(keepalives_per_ttl),
       epoch_(core_->history().epoch()),
       listener_(std::move(listener)),
       acknowledged_(granted.sent_at),
@@ -39,6 +41,14 @@ bool SessionCore::held() const {
   if (core_->forked()) return false;
   std::scoped_lock lock(mutex_);
   return state_ != SessionState::kLost && BootClock::now() < deadline_;
+}
+
+std::chrono::milliseconds SessionCore::remaining() const {
+  if (core_->forked()) return {};
+  std::scoped_lock lock(mutex_);
+  const TimePoint now = BootClock::now();
+  if (state_ == SessionState::kLost || now >= deadline_) return {};
+  return std::chrono::floor<std::chrono::milliseconds>(deadline_ - now);
 }
 
 SessionState SessionCore::state() const {
@@ -73,7 +83,7 @@ Error SessionCore::loss_error() const { return {.code = Code::kAborted, .message
 void SessionCore::start() {
   core_->history().listen(weak_from_this(), epoch_);
   std::scoped_lock lock(mutex_);
-  keep_alive_at(acknowledged_ + BootClock::duration(ttl_) / 3);
+  keep_alive_at(acknowledged_ + BootClock::duration(ttl_) / keepalives_per_ttl_);
   arm();
 }
 
@@ -114,8 +124,9 @@ void SessionCore::keep_alive() {
     asking_ = true;
     deadline = deadline_;
   }
+  const auto pace = std::chrono::milliseconds(ttl_) * kKeepalivesPerTtl / keepalives_per_ttl_;
   auto call = core_->start(lease_request(method::kLeaseKeepAlive, lease_),
-                           paced_for_ttl(Purpose::kRecipe, ttl_, deadline), weak_call(this, &SessionCore::on_answer));
+                           paced_for_ttl(Purpose::kRecipe, pace, deadline), weak_call(this, &SessionCore::on_answer));
   std::scoped_lock lock(mutex_);
   if (asking_) call_ = std::move(call);
 }
@@ -151,7 +162,7 @@ void SessionCore::on_answer(Result<Reply> reply) {
     state_ = SessionState::kLive;
     tell(state_, "keepalives are acknowledged again");
   }
-  keep_alive_at(reply->sent_at + BootClock::duration(ttl_) / 3);
+  keep_alive_at(reply->sent_at + BootClock::duration(ttl_) / keepalives_per_ttl_);
   arm();
 }
 

@@ -33,7 +33,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   // Called on each change of state with the session's mutex held: it may only post work elsewhere.
   using Listener = std::function<void(SessionState, const std::string& why)>;
 
-  SessionCore(std::shared_ptr<Core> core, const GrantedLease& granted, Listener listener);
+  SessionCore(std::shared_ptr<Core> core, const GrantedLease& granted, int keepalives_per_ttl, Listener listener);
 
   Core& core() { return *core_; }
   LocalQueue& queue() { return queue_; }      // for a name with one key per session, until that key is gone
@@ -48,6 +48,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   // Fires just before lost(). It is separate, so that a callback of the application cannot delay those of the SDK.
   std::stop_token lost_for_application() const { return lost_for_application_.get_token(); }
   bool held() const;
+  std::chrono::milliseconds remaining() const;
   SessionState state() const;
   std::string why() const;  // it was lost
   bool closed() const;      // it was ended on purpose, which lose() logs with kInfo
@@ -78,6 +79,7 @@ class SessionCore final : public ResetListener, public std::enable_shared_from_t
   const std::shared_ptr<Core> core_;
   const LeaseId lease_;
   const std::chrono::seconds ttl_;
+  const int keepalives_per_ttl_;
   const std::uint64_t epoch_;  // of the history in which the lease was granted
   const Listener listener_;
   LocalQueue queue_;

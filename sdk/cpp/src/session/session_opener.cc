@@ -22,7 +22,7 @@ std::shared_ptr<SessionCore> SessionOpener::make_session(const GrantedLease& gra
     if (self->options_.on_state) self->options_.on_state(state, why);
     if (state == SessionState::kLost) self->core_->loop().post([self, lease] { self->on_lost(lease); });
   };
-  return std::make_shared<SessionCore>(core_, granted, listener);
+  return std::make_shared<SessionCore>(core_, granted, options_.keepalives_per_ttl, listener);
 }
 
 void SessionOpener::on_lost(LeaseId lease) {

@@ -28,6 +28,7 @@ class SessionOpener : public std::enable_shared_from_this<SessionOpener> {
     Urgency urgency = Urgency::kOrdinary;
     Backoff refused_backoff = Backoff();  // after errors that repeating does not cure
     SessionCore::Listener on_state = nullptr;
+    int keepalives_per_ttl = kKeepalivesPerTtl;
   };
 
   SessionOpener(std::shared_ptr<Core> core, SessionOwner& owner, Options options);

@@ -72,6 +72,22 @@ TEST(Session, IsLostOnTimeWhenTheServerHangs) {
   EXPECT_FALSE(session.held());  // final, even if the lease still lives
 }
 
+TEST(Session, ReportsItsRemainingTimeAndRenewsAsOftenAsRequested) {
+  TestServer server;
+  const Client client = server.client();
+  auto usual = Session::open(client, {.ttl = 1h}).or_throw();
+  auto eager = Session::open(client, {.ttl = 1h, .keepalives_per_ttl = 10}).or_throw();
+  move_clock(7min);
+  EXPECT_TRUE(eventually([&] { return eager.remaining() > 55min; }));
+  EXPECT_LT(eager.remaining(), 1h);
+  EXPECT_LT(usual.remaining(), 53min);
+  EXPECT_GT(usual.remaining(), 50min);
+  ASSERT_TRUE(eager.close());
+  EXPECT_EQ(eager.remaining(), 0ms);
+  for (const int count : {2, 101})
+    EXPECT_EQ(Session::open(client, {.keepalives_per_ttl = count}).error().code, Code::kInvalidArgument);
+}
+
 TEST(Session, SurvivesARestartOfTheServer) {
   TestServer server;
   const Client client = server.client();

@@ -16,6 +16,7 @@ std::shared_ptr<SessionSource> SessionSource::start(const std::shared_ptr<Core>&
                                                     const GrantedLease& granted) {
   auto source = std::make_shared<SessionSource>(core, std::move(options));
   SessionOpener::Options opening{.ttl = source->options_.ttl, .urgency = Urgency::kUrgent};
+  opening.keepalives_per_ttl = source->options_.keepalives_per_ttl;
   opening.on_state = weak_call(source.get(), &SessionSource::report);
   source->opener_ = std::make_shared<SessionOpener>(core, *source, std::move(opening));
   source->first_ = source->opener_->make_session(granted);
