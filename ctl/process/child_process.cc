@@ -26,6 +26,7 @@ using GuardType = GuardMessage::Type;
 constexpr std::array kHandledSignals = {SIGCHLD, SIGHUP,  SIGINT,  SIGQUIT, SIGTERM, SIGUSR1,
                                         SIGUSR2, SIGTSTP, SIGTTIN, SIGTTOU, SIGWINCH};
 constexpr int kTreePollMillis = 50;
+constexpr auto kLeasePoll = std::chrono::milliseconds(50);
 constexpr int kLateSignalMillis = 500;
 constexpr auto kKillTimeout = std::chrono::seconds(5);
 constexpr pid_t kSentByKernel = -1;
@@ -68,8 +69,8 @@ bool reap_orphans(pid_t except) {
 
 }  // namespace
 
-ChildProcess::ChildProcess(std::chrono::milliseconds kill_after, std::function<bool()> may_resume)
-    : kill_after_(kill_after), may_resume_(std::move(may_resume)) {
+ChildProcess::ChildProcess(std::chrono::milliseconds kill_after, LeaseDeadline* lease)
+    : kill_after_(kill_after), lease_(lease) {
   if (signal_pipe[0] < 0 && ::pipe2(signal_pipe.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
     throw std::system_error(errno, std::generic_category(), "cannot create a pipe");
   }
@@ -105,13 +106,14 @@ conclave::Status ChildProcess::start(std::vector<std::string> command,
                                      const std::map<std::string, std::string>& variables) {
   // In a script or a pipeline, other processes of this group may be using the terminal.
   interactive_ = ::tcgetpgrp(STDIN_FILENO) == ::getpid() && ::isatty(STDOUT_FILENO) == 1;
-  const auto guard = spawn_guard(std::move(command), variables, interactive_);
+  if (lease_ != nullptr) guard_deadline_ = lease_->kill_at();
+  const auto guard = spawn_guard(std::move(command), variables, interactive_, guard_deadline_);
   if (!guard) return conclave::fail(guard.error());
   guard_ = *guard;
   return {};
 }
 
-void ChildProcess::send(GuardType type, int value) const {
+void ChildProcess::send(GuardType type, std::int64_t value) const {
   if (guard_.socket < 0) return;
   if (process_info(guard_.pid).stopped) ::kill(guard_.pid, SIGCONT);
   send_guard_message(guard_.socket, type, value);
@@ -122,7 +124,16 @@ void ChildProcess::signal(int number) {
   needs_terminal_ = false;  // the command continues, to handle the signal
 }
 
-void ChildProcess::wait_for_event(int timeout_millis) const {
+void ChildProcess::wait_for_event(int timeout_millis) {
+  if (lease_ != nullptr) {
+    if (const auto deadline = lease_->kill_at(); deadline > guard_deadline_ + kLeasePoll) {
+      guard_deadline_ = deadline;
+      send(GuardType::kDeadline, deadline.count());
+    }
+    const auto left = lease_->time_to_stop();
+    const auto due = static_cast<int>((left.count() > 0 ? std::min(left, kLeasePoll) : kLeasePoll).count());
+    timeout_millis = timeout_millis < 0 ? due : std::min(timeout_millis, due);
+  }
   std::array<pollfd, 2> readable = {{{signal_pipe[0], POLLIN, 0}, {guard_.socket, POLLIN, 0}}};
   ::poll(readable.data(), readable.size(), timeout_millis);
 }
@@ -177,17 +188,21 @@ void ChildProcess::read_guard() {
 }
 
 void ChildProcess::on_message(GuardMessage message) {
+  const auto value = static_cast<int>(message.value);
   switch (message.type) {
     case GuardType::kExited:
-      exit_code_ = message.value;
+      exit_code_ = value;
       return;
     case GuardType::kKilled:
-      exit_code_ = 128 + message.value;
+      exit_code_ = 128 + value;
       interrupted_ = true;
       return;
     case GuardType::kTerminalSignal:
       interrupted_ = true;
-      ::kill(0, message.value);  // for the script or pipeline that this process is part of
+      ::kill(0, value);  // for the script or pipeline that this process is part of
+      return;
+    case GuardType::kExpired:
+      expired_ = interrupted_ = true;
       return;
     case GuardType::kNeedsTerminal:
       needs_terminal_ = true;
@@ -212,7 +227,7 @@ void ChildProcess::on_guard_exit() {
 }
 
 void ChildProcess::resume() {
-  if (!resume_due_ || (may_resume_ && !may_resume_())) return;
+  if (!resume_due_ || must_stop()) return;
   if (needs_terminal_ && !terminal_.transfer(::getpgrp(), guard_.pid)) return;
   resume_due_ = needs_terminal_ = false;
   if (interactive_) terminal_.transfer(::getpgrp(), guard_.pid);
@@ -231,14 +246,35 @@ int ChildProcess::wait(const std::stop_token& stop) {
     read_guard();
     // A signal that was sent to a stopped job reaches the command before it continues.
     if (const int number = handle_signals()) return number;
-    if (exit_code_ || stop.stop_requested()) return 0;
-    if (std::exchange(needs_terminal_, false)) {
-      lend_terminal();
-      continue;
-    }
-    resume();
-    wait_for_event(-1);
+    if (exit_code_ || stop.stop_requested() || must_stop()) return 0;
+    wait_and_resume(-1);
   }
+}
+
+void ChildProcess::wait_and_resume(int timeout_millis) {
+  if (std::exchange(needs_terminal_, false)) return lend_terminal();
+  resume();
+  wait_for_event(timeout_millis);
+}
+
+bool ChildProcess::wait_for_descendants(std::optional<std::chrono::milliseconds> timeout) {
+  const auto started = std::chrono::steady_clock::now();
+  while (tree_remains()) {
+    handle_signals();
+    if (interrupted_ || must_stop() || (timeout && std::chrono::steady_clock::now() >= started + *timeout))
+      return false;
+    wait_and_resume(timeout ? kTreePollMillis : -1);
+  }
+  return completed();
+}
+
+std::vector<std::string> ChildProcess::descendants() const {
+  std::vector<std::string> names;
+  for (const pid_t pid : descendant_processes()) {
+    const std::string name = process_info(pid).name;
+    if (pid != guard_.pid && !name.empty()) names.push_back(name + " (" + std::to_string(pid) + ")");
+  }
+  return names;
 }
 
 bool ChildProcess::tree_remains() {

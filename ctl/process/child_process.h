@@ -1,4 +1,4 @@
-// Runs a user's command for `lock`, `service register` and `watch`, below a guard process (guard.h).
+// Runs a user's command for `lock`, `elect`, `service register` and `watch`, below a guard process (guard.h).
 //
 // The command has a process group of its own, so a signal to this process's group reaches it only when it is passed on.
 // To the shell, both groups are one job: they stop together, and the terminal goes to the one that uses it. Only one
@@ -7,7 +7,7 @@
 
 #include <chrono>
 #include <csignal>
-#include <functional>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <stop_token>
@@ -16,15 +16,16 @@
 
 #include "conclave/result.h"
 #include "ctl/process/guard.h"
+#include "ctl/process/lease_deadline.h"
 #include "ctl/process/terminal.h"
 
 namespace ctl {
 
 class ChildProcess {
  public:
-  // Takes over the signals. `kill_after` is the time between SIGTERM and SIGKILL. A suspended command continues only if
-  // `may_resume` is unset or returns true.
-  explicit ChildProcess(std::chrono::milliseconds kill_after, std::function<bool()> may_resume = nullptr);
+  // Takes over the signals. `kill_after` is the time between SIGTERM and SIGKILL. With a `lease`, which must outlive
+  // this object, the guard kills the tree at its deadline, and a suspended command continues only while it may work.
+  explicit ChildProcess(std::chrono::milliseconds kill_after, LeaseDeadline* lease = nullptr);
   ~ChildProcess();  // terminates the tree unless the command has completed()
   ChildProcess(const ChildProcess&) = delete;
   ChildProcess& operator=(const ChildProcess&) = delete;
@@ -33,9 +34,19 @@ class ChildProcess {
   // prints the reason and exits as in a shell: with 127 if it does not exist, otherwise with 126.
   conclave::Status start(std::vector<std::string> command, const std::map<std::string, std::string>& variables);
 
-  // Waits until the command exits or `stop` fires, which return 0, or until SIGINT or SIGTERM arrives, which is
-  // returned for the caller to pass on. Ctrl-C and other signals are passed on at once.
+  // Waits until the command exits, `stop` fires or the lease requires the work to stop, which return 0, or until SIGINT
+  // or SIGTERM arrives, which is returned for the caller to pass on. Ctrl-C and other signals are passed on at once.
   int wait(const std::stop_token& stop = {});
+
+  // For a command that has completed(): waits until its descendants have exited too, and then returns true. Returns
+  // false after `timeout`, if the lease requires the work to stop, or on a signal that ends completed().
+  bool wait_for_descendants(std::optional<std::chrono::milliseconds> timeout = std::nullopt);
+
+  // Returns the running processes of the tree as "NAME (PID)", parents first.
+  std::vector<std::string> descendants() const;
+
+  // Whether the guard has killed the tree at the lease's deadline.
+  bool expired() const { return expired_; }
 
   // The command's exit status, or 128 plus the signal that ended it. Unset while it runs.
   std::optional<int> exit_code();
@@ -50,8 +61,10 @@ class ChildProcess {
   bool terminate_tree();
 
  private:
-  void send(GuardMessage::Type type, int value = 0) const;
-  void wait_for_event(int timeout_millis) const;
+  void send(GuardMessage::Type type, std::int64_t value = 0) const;
+  void wait_for_event(int timeout_millis);
+  void wait_and_resume(int timeout_millis);
+  bool must_stop() const { return expired_ || (lease_ != nullptr && lease_->must_stop()); }
   int handle_signals();  // returns as wait() does
   void lend_terminal();
   void reclaim_terminal(int number);
@@ -62,7 +75,8 @@ class ChildProcess {
   bool tree_remains();
 
   const std::chrono::milliseconds kill_after_;
-  const std::function<bool()> may_resume_;
+  LeaseDeadline* const lease_;
+  std::chrono::nanoseconds guard_deadline_{0};  // the latest that the guard was sent
   const ControllingTerminal terminal_;
   std::map<int, struct sigaction> previous_handlers_;
   GuardHandle guard_;          // without a socket once the guard has exited
@@ -71,6 +85,7 @@ class ChildProcess {
   bool needs_terminal_ = false;
   bool resume_due_ = false;
   bool interrupted_ = false;
+  bool expired_ = false;
   std::optional<std::chrono::steady_clock::time_point> kill_at_;
   std::optional<int> exit_code_;
 };

@@ -135,6 +135,8 @@ class Lock(ClusterTest):
         self.assertEqual(observer.wait(TIMEOUT), 0)
         self.ctl.fails(128, "elect", "e/a")
         self.ctl.fails(128, "elect", "-l", "e/a", "three")
+        self.ctl.fails(128, "elect", "e/a", "three", "true")
+        self.assertRegex(self.ctl("elect", "e/a", "three", "--", "printenv", "CONCLAVE_LOCK_KEY"), "^e/a/[0-9a-f]+\n$")
 
 
 if __name__ == "__main__":

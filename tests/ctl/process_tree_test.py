@@ -133,8 +133,28 @@ class Tree(ClusterTest):
             read_until(process.stdout.fileno(), b"caught\n")
         self.assertIn(stat(worker)[0], "SRDt")
 
-    def test_command_that_completes_may_leave_a_daemon(self):
-        process, worker = self.start(self.lock("0s"), "sleep 200 & echo $!")
+    def start_background_work(self, wrapper, code=0):
+        process, worker = self.start(wrapper, f"setsid sleep 200 & echo $!; exit {code}")
+        notice = read_until(process.stderr.fileno(), b"\n").decode()
+        self.assertRegex(notice, rf"until its background processes exit: \w+ \({worker}\)\n$")
+        return process, worker
+
+    def test_lock_is_held_until_the_background_work_of_a_completed_command_ends(self):
+        for wrapper, code in ((["lock", "background"], 0), (["elect", "background", "v"], 3)):
+            process, worker = self.start_background_work(wrapper, code)
+            self.ctl.fails(121, "lock", "background", "--wait=300ms", "--", "true")
+            os.kill(worker, signal.SIGKILL)
+            self.assertEqual((process.communicate(timeout=TIMEOUT)[1], process.returncode), (b"", code))
+            self.assertEqual(self.ctl("locks", "background"), "")
+
+    def test_background_work_ends_with_a_signal_or_the_lock(self):
+        for end, code in ((lambda process: process.terminate(), 143), (lambda _: self.revoke(), LOST)):
+            process, worker = self.start_background_work(self.lock())
+            end(process)
+            self.assertEqual((process.wait(TIMEOUT), stat(worker)[0]), (code, "Z"))
+
+    def test_service_that_completes_may_leave_a_daemon(self):
+        process, worker = self.start(["service", "register", "s", "h:1"], "sleep 200 & echo $!")
         self.assertEqual(process.wait(TIMEOUT), 0)
         self.assertIn(stat(worker)[0], "SRDt")
 
@@ -189,6 +209,14 @@ class JobControl(ClusterTest):
         self.type("bg\n", "<0>")
         await_state(pid, "S")
         self.kill_job()
+
+    def test_ctrl_z_and_ctrl_c_reach_the_background_work_of_a_completed_command(self):
+        self.type(self.locked("sleep 200 &") + "\n", "background processes exit")
+        self.type("\x1a", "Stopped", "<148>")
+        self.type("bg\n", "<0>")
+        self.kill_job()
+        self.type(self.locked("sleep 200 &") + "\n", "background processes exit")
+        self.type("\x03", "<143>")
 
     def test_background_job_stops_for_input(self):
         self.type(self.locked(self.READ) + " & wait $!\n", "Stopped")
