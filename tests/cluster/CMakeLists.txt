@@ -46,6 +46,7 @@ process_test(backup_history storage/backup_history ${server} $<TARGET_FILE:concl
 process_test(require_auth safeguards/require_auth ${server} $<TARGET_FILE:conclavectl>)
 process_test(copied_volume safeguards/copied_volume ${server} $<TARGET_FILE:conclavectl>)
 process_test(repeated_lock safeguards/repeated_lock ${server})
+process_test(abandoned_call safeguards/abandoned_call ${server})
 process_test(amplification amplification/requests EXCLUSIVE ${server} $<TARGET_FILE:conclavectl>)
 process_test(unread_responses amplification/unread_responses ${server})
 process_test(amplification_property amplification/property EXCLUSIVE ${server} 1 1)

@@ -34,6 +34,12 @@ void Http1Connection::start() {
 
 // --- Answers from wherever they come
 
+// A handler runs before the end of the input that follows its request has been read, so it asks the socket.
+bool Http1Connection::surely_wanted(uint64_t call) const {
+  if (!wanted(call) || client_ended_.load(std::memory_order_acquire)) return false;
+  return IoThread::current() != &io_ || !client_hung_up();
+}
+
 void Http1Connection::answer(uint64_t call, Answer answer) {
   if (IoThread::current() == &io_) {
     if (pending(call)) respond(answer);

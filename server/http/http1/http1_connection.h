@@ -35,9 +35,7 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   void answer_now(uint64_t call, const Message& response) override;
   void answer_part(uint64_t call, std::shared_ptr<const Encoded> part, bool last) override;
   bool wanted(uint64_t call) const override { return wanted_call_.load(std::memory_order_acquire) == call; }
-  bool surely_wanted(uint64_t call) const override {
-    return wanted(call) && !client_ended_.load(std::memory_order_acquire);
-  }
+  bool surely_wanted(uint64_t call) const override;
   void answer_plain(uint64_t call, PlainResponse response) override;
 
   void start() override;

@@ -215,6 +215,8 @@ void Http2Connection::tell_ready() {
 void Http2Connection::run_calls() {
   ready_told_ = false;
   if (closed()) return;
+  // The end of the input cancels all calls, but would be read only after these had started.
+  if (client_hung_up()) return abort();
   size_t done = 0;
   while (done < ready_.size() && done < kHttp2CallsAtOnce && !unary_output_full()) ready_[done++]->run();
   ready_.erase(ready_.begin(), ready_.begin() + static_cast<ptrdiff_t>(done));

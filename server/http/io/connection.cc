@@ -119,7 +119,7 @@ bool Connection::begin_tls() {
   if (size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) return false;
   if (size > 0 && first == kHandshake) {
     // A client that has given up gets no signature, so that a backlog of handshakes drains.
-    if (pollfd left{.fd = native_socket(), .events = POLLRDHUP, .revents = 0}; ::poll(&left, 1, 0) == 1) {
+    if (client_hung_up()) {
       abort();
       return false;
     }
@@ -291,6 +291,12 @@ void Connection::look(IoThread::Clock::time_point now) {
   if (now < handshake_deadline_) return sweep(now);
   io_.shared().tls->refused(peer_->address, "the handshake timed out");
   abort();
+}
+
+bool Connection::client_hung_up() const {
+  if (!socket_) return true;
+  pollfd ended{.fd = socket_->native_handle(), .events = POLLRDHUP, .revents = 0};
+  return ::poll(&ended, 1, 0) == 1;
 }
 
 bool Connection::output_acknowledged() {

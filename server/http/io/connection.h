@@ -76,6 +76,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool secure() const { return tls_ != nullptr; }
   bool awaits_handshake() const { return speaks_ == Speaks::kTls && tls_ == nullptr; }
   bool in_handshake() const { return tls_ != nullptr && !tls_->established(); }
+  // Whether the client has closed the connection or its sending side, even if input is still unread. A system call.
+  bool client_hung_up() const;
   bool output_acknowledged();  // by the client's TCP stack, so that a reset cannot discard it here
   int native_socket() { return socket_->native_handle(); }
   void end_sending();  // the client reads to here
@@ -109,7 +111,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void note_blocked(size_t written);
   void wait_write();
 
-  std::optional<Socket> socket_;
+  mutable std::optional<Socket> socket_;  // Asio's native_handle() is not const
   Speaks speaks_ = Speaks::kPlain;
   std::unique_ptr<TlsSession> tls_;  // from its first byte on
   IoThread::Clock::time_point handshake_deadline_ = IoThread::Clock::time_point::max();

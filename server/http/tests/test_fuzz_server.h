@@ -69,8 +69,8 @@ class FuzzServer {
         if (sent > 0) input.remove_prefix(static_cast<size_t>(sent));
         if (sent < 0 && errno == EPIPE) input = {};
       }
-      if (input.empty()) ::shutdown(sockets[0], SHUT_WR);
       io.run_pass(/*wait=*/false);
+      if (input.empty()) ::shutdown(sockets[0], SHUT_WR);  // any earlier, the last HTTP/2 calls would not run
       for (ssize_t got; (got = ::recv(sockets[0], buffer, sizeof(buffer), 0)) > 0;) {
         output.append(buffer, static_cast<size_t>(got));
       }

@@ -51,6 +51,7 @@ void campaign(Context& context, http::UnaryCall call) {
 // Does `operation` if `leader` still leads.
 template <class Response>
 void as_leader(Context& context, const LeaderKey& leader, RequestOp operation, bool must, http::UnaryCall& call) {
+  if (refuse_if_abandoned(call.reply)) return;
   conclavepb::Entry command = if_created_at(leader.rev(), leader.key(), std::move(operation));
   set_caller(command, call.info);
   auto shared = std::make_shared<http::Reply>(std::move(call.reply));

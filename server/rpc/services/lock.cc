@@ -31,6 +31,7 @@ void lock(Context& context, http::UnaryCall call) {
 }
 
 void unlock(Context& context, http::UnaryCall call) {
+  if (refuse_if_abandoned(call.reply)) return;
   conclavepb::Entry command;
   command.mutable_delete_range()->set_key(call.take<UnlockRequest>()->key());
   if (auto sound = apply::check_delete_range(command.delete_range()); !sound) {

@@ -132,6 +132,7 @@ class Turns::Queue : public std::enable_shared_from_this<Queue> {
   }
 
   void enter(Turns::Candidate candidate, http::Reply reply) {
+    if (refuse_if_abandoned(reply)) return;
     if (calls_.load(std::memory_order_relaxed) >= kCallsMax) {
       return reply.fail(Code::kResourceExhausted, member::kErrorTooManyRequests);
     }

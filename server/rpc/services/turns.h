@@ -76,6 +76,15 @@ std::string end_of_prefix(const std::string& prefix);  // of one that ends with 
 // `command` only if the key was created at that revision: what a leader does to its own key.
 conclavepb::Entry if_created_at(int64_t revision, const std::string& key, etcdserverpb::RequestOp command);
 
+// Fails the call and returns true if its client has closed the connection. A member that was frozen reads such requests
+// long after the client has repeated them elsewhere, when the same key may stand for a later lock or term. A client
+// that has only closed its sending side looks the same, and receives the error.
+inline bool refuse_if_abandoned(http::Reply& reply) {
+  if (reply.surely_wanted()) return false;
+  reply.fail(Code::kCancelled, member::kErrorCancelled);
+  return true;
+}
+
 // Access errors keep their code, so that clients log in again.
 inline tl::unexpected<Error> unknown(const Error& error) {
   return ::fail(auth::is_access_error(error) ? error.code : Code::kUnknown, error.message, error.cause);
