@@ -84,6 +84,19 @@ TEST_F(ClientsTest, OneAddressGetsNearlyAllConnectionsAndOthersTheRest) {
   EXPECT_EQ(ledger.connections().used(), 1);
 }
 
+TEST_F(ClientsTest, AConnectionKeepsALeaseUntilItsLongestRenewalRunsOut) {
+  const auto meter = ledger.connect("10.0.0.7:1");
+  EXPECT_FALSE(meter->keeps_lease(100s));
+  meter->renewed_lease(0s);  // the lease does not exist
+  EXPECT_FALSE(meter->keeps_lease(100s));
+  meter->renewed_lease(60s);
+  EXPECT_TRUE(meter->keeps_lease(100s));
+  meter->renewed_lease(10s);
+  EXPECT_TRUE(meter->keeps_lease(110s));
+  EXPECT_TRUE(meter->keeps_lease(159s));
+  EXPECT_FALSE(meter->keeps_lease(160s));
+}
+
 TEST_F(ClientsTest, ReplicasThatLeakTogetherLeaveTheReserveToOthers) {
   Meters meters;
   for (int i = 0; i < 1000; ++i) meters.push_back(ledger.connect("replica" + std::to_string(i % 4)));

@@ -70,6 +70,12 @@ bool Meter::must_evict() {
   return expected > 0 && due.compare_exchange_strong(expected, expected - 1);
 }
 
+bool Meter::keeps_lease(std::chrono::nanoseconds now) {
+  constexpr std::chrono::seconds kTtlMax = std::chrono::days(365);  // prevents an overflow
+  lease_until_ = std::max(lease_until_, now + std::min(std::exchange(renewed_for_, {}), kTtlMax));
+  return now < lease_until_;
+}
+
 void Meter::sent(int64_t bytes) {
   const MutexLock lock(mutex_);
   account_->bytes.add(bytes + uncharged_bytes_.exchange(0, std::memory_order_relaxed));
@@ -111,7 +117,7 @@ std::shared_ptr<Account> Meter::account_of(const std::string& user) {
 
 std::unique_ptr<StreamSlot> StreamSlot::take(std::shared_ptr<Meter> meter, const std::string& user, StreamKind kind) {
   std::shared_ptr<Account> account = meter->account_of(user);
-  const bool light_use = meter->streams_ < kLightConnectionStreams;
+  const bool light_use = meter->streams_[kOrdinaryStream] + meter->streams_[kKeepaliveStream] < kLightConnectionStreams;
   if (meter->ledger_.streams_.at(kind).take(account->streams.at(kind).load(), light_use) == Pool::Grant::kRefused)
     return nullptr;
   return std::unique_ptr<StreamSlot>(new StreamSlot(std::move(meter), std::move(account), kind));
@@ -119,13 +125,13 @@ std::unique_ptr<StreamSlot> StreamSlot::take(std::shared_ptr<Meter> meter, const
 
 StreamSlot::StreamSlot(std::shared_ptr<Meter> meter, std::shared_ptr<Account> account, StreamKind kind)
     : meter_(std::move(meter)), account_(std::move(account)), kind_(kind) {
-  ++meter_->streams_;
+  ++meter_->streams_.at(kind_);
   charge(1);
 }
 
 StreamSlot::~StreamSlot() {
   charge(-1);
-  --meter_->streams_;
+  --meter_->streams_.at(kind_);
   meter_->ledger_.streams_.at(kind_).release();
 }
 

@@ -1,8 +1,10 @@
 // Charges connections, streams and calls to the clients that cause them, and enforces the limits on the first two.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -63,9 +65,15 @@ class Meter {
   // True if the address already held its share of the connections. Call must_close() a little later.
   bool over_share() const { return over_share_; }
   bool must_close();  // true, and counted as a refusal, if the address is still over its share
+  bool room_is_short() const { return ledger_.connections_.is_nearly_exhausted(); }
   bool must_evict();  // for an idle connection: true if it is to make room for a new one of its address
 
   // The connection's I/O thread.
+  void renewed_lease(std::chrono::seconds ttl) { renewed_for_ = std::max(renewed_for_, ttl); }
+  // True until the leases that the connection has renewed can expire. It is not closed to make room until then. A
+  // renewal counts from the next call of this function.
+  bool keeps_lease(std::chrono::nanoseconds now);
+  bool has_only_ordinary_streams() const { return streams_[kOrdinaryStream] > 0 && streams_[kKeepaliveStream] == 0; }
   void received(int64_t bytes) { uncharged_bytes_.fetch_add(bytes, std::memory_order_relaxed); }
   void sent(int64_t bytes) EXCLUDES(mutex_);
   void close() EXCLUDES(mutex_);  // once
@@ -82,7 +90,10 @@ class Meter {
   const std::shared_ptr<Account> anonymous_;
   const bool over_share_;
   std::atomic<int64_t> uncharged_bytes_{0};  // a request arrives before its user is known
-  int64_t streams_ = 0;                      // the I/O thread's
+  // The I/O thread's.
+  std::array<int64_t, 2> streams_{};  // by StreamKind
+  std::chrono::seconds renewed_for_{0};
+  std::chrono::nanoseconds lease_until_{0};
   Mutex mutex_;
   std::shared_ptr<Account> account_ GUARDED_BY(mutex_);
   bool closed_ GUARDED_BY(mutex_) = false;

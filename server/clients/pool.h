@@ -31,6 +31,8 @@ class Pool {
   void release() { used_.fetch_sub(1, std::memory_order_relaxed); }
   // Whether a client's latest unit would be granted now. `held` includes it.
   bool would_grant_again(int64_t held) const { return is_within_share(held - 1, limit_ - used() + 1); }
+  // Whether half of the units for light uses beyond a share are taken.
+  bool is_nearly_exhausted() const { return limit_ - used() <= limit_ * 3 / 64; }
   void count_refusal() { refusals_.fetch_add(1, std::memory_order_relaxed); }
 
   int64_t limit() const { return limit_; }

@@ -47,6 +47,8 @@ process_test(require_auth safeguards/require_auth ${server} $<TARGET_FILE:concla
 process_test(copied_volume safeguards/copied_volume ${server} $<TARGET_FILE:conclavectl>)
 process_test(repeated_lock safeguards/repeated_lock ${server})
 process_test(abandoned_call safeguards/abandoned_call ${server})
+process_test(leaking_neighbor safeguards/leaking_neighbor ${server})
+process_test(leaking_neighbor_load safeguards/leaking_neighbor EXCLUSIVE ${server} $<TARGET_FILE:conclavectl>)
 process_test(amplification amplification/requests EXCLUSIVE ${server} $<TARGET_FILE:conclavectl>)
 process_test(unread_responses amplification/unread_responses ${server})
 process_test(amplification_property amplification/property EXCLUSIVE ${server} 1 1)
@@ -100,7 +102,7 @@ add_dependencies(threads_tests conclave history_check)
 
 process_test(rolling_restart upgrade EXCLUSIVE --restart ${server} 1)
 set_property(TEST process_amplification process_amplification_property process_front_end process_graceful_stop
-             process_rolling_restart process_unread_responses APPEND PROPERTY LABELS stress)
+             process_leaking_neighbor_load process_rolling_restart process_unread_responses APPEND PROPERTY LABELS stress)
 conclave_released_versions(versions)
 foreach(version ${versions})
   conclave_long_test(long_upgrade_${version} env HISTORY_CHECK=$<TARGET_FILE:history_check>

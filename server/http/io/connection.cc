@@ -232,6 +232,12 @@ void Connection::settle() {
   after_write();
   if (closed()) return;
   wait_read();
+  if (sheddable_ || !may_be_shed()) return;
+  // Streams would hold the room that is meant for keepalives and short calls, so the newest displaces the oldest.
+  while (peer_->meter->room_is_short() && io_.shed_oldest()) {
+  }
+  sheddable_ = true;
+  io_.sheddable(weak_from_this());
 }
 
 void Connection::write() {
@@ -277,15 +283,31 @@ void Connection::wait_write() {
 
 // --- Ends
 
+void Connection::make_room(IoThread::Clock::time_point now) {
+  clients::Meter& meter = *peer_->meter;
+  if (meter.keeps_lease(now.time_since_epoch())) return;
+  if (now >= share_check_at_) {
+    share_check_at_ = IoThread::Clock::time_point::max();
+    if (meter.must_close()) drain(now);
+  }
+  if (now - last_input_ >= kEvictionIdleTime && idle() && meter.must_evict()) drain(now);
+}
+
+bool Connection::may_be_shed() const {
+  return share_check_at_ != IoThread::Clock::time_point::max() && peer_->meter->has_only_ordinary_streams();
+}
+
+// Draining would take too long: a leak fills the remaining room within milliseconds.
+void Connection::shed() {
+  sheddable_ = false;
+  if (closed() || !may_be_shed() || peer_->meter->keeps_lease(io_.now().time_since_epoch())) return;
+  if (peer_->meter->must_close()) abort();
+}
+
 void Connection::look(IoThread::Clock::time_point now) {
   if (tls_ != nullptr) recheck_certificate(now);
   if (closed()) return;
-  if (now >= share_check_at_) {
-    share_check_at_ = IoThread::Clock::time_point::max();
-    if (peer_->meter->must_close()) drain(now);
-  }
-  if (peer_->meter != nullptr && now - last_input_ >= kEvictionIdleTime && idle() && peer_->meter->must_evict())
-    drain(now);
+  if (peer_->meter != nullptr) make_room(now);
   if (now >= drain_deadline_) abort();
   if (closed()) return;
   if (now < handshake_deadline_) return sweep(now);

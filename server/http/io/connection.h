@@ -47,6 +47,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void settle();                               // after IoThread::unsettled()
   void begin_pass();                           // after IoThread::next_pass()
   void abort();                                // closes at once; streams hear on_cancel()
+  // For a connection beyond the share of its address: closes it if it holds streams and renews no lease.
+  void shed();
   size_t slot() const { return slot_; }
   void set_slot(size_t slot) { slot_ = slot; }
 
@@ -105,6 +107,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void read_tls();
   void on_tls_established();
   void recheck_certificate(IoThread::Clock::time_point now);
+  void make_room(IoThread::Clock::time_point now);
+  bool may_be_shed() const;
   void drain(IoThread::Clock::time_point now);
   void count_received(size_t bytes);
   void write();
@@ -121,6 +125,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   IoThread::Clock::time_point last_input_ = IoThread::Clock::now();
   size_t slot_ = 0;
   bool unsettled_ = false;
+  bool sheddable_ = false;  // it is in the I/O thread's queue for shed()
   bool reading_ = false;    // waiting for the socket to be readable
   uint64_t pass_ = 0;       // the one that the two below are of
   uint64_t pass_sent_ = 0;  // sent_ when it began

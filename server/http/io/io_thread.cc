@@ -209,6 +209,14 @@ void IoThread::forget(Connection& connection) {
   }
 }
 
+bool IoThread::shed_oldest() {
+  if (sheddable_.empty()) return false;
+  const std::shared_ptr<Connection> oldest = sheddable_.front().lock();
+  sheddable_.pop_front();
+  if (oldest != nullptr) oldest->shed();
+  return true;
+}
+
 // Timeouts are coarse, so that ten thousand idle connections cost nothing: all are looked at once in a while.
 void IoThread::arm_sweep() {
   if (sweep_armed_ || connections_.empty() || ended_) return;
@@ -233,6 +241,7 @@ void IoThread::sweep() {
   look_for_leader(now);
   const auto open = connections_;
   for (const auto& connection : open) connection->look(now);
+  std::erase_if(sheddable_, [](const auto& connection) { return connection.expired(); });
   arm_sweep();
 }
 

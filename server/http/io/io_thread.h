@@ -89,6 +89,9 @@ class IoThread {
   void unsettled(std::shared_ptr<Connection> connection) { unsettled_.push_back(std::move(connection)); }
   // It has had its share of this pass: settled again in the next one, which looks at all sockets before.
   void next_pass(std::shared_ptr<Connection> connection);
+  // Queues a connection for shed_oldest(), which calls Connection::shed() and returns false if the queue is empty.
+  void sheddable(std::weak_ptr<Connection> connection) { sheddable_.push_back(std::move(connection)); }
+  bool shed_oldest();
   uint64_t pass() const { return pass_; }
 
   Shared& shared() { return shared_; }
@@ -130,6 +133,7 @@ class IoThread {
   std::vector<std::shared_ptr<Connection>> unsettled_;  // to be written and read on
   std::vector<std::shared_ptr<Connection>> settling_;   // the same, while a round works on them
   std::vector<std::shared_ptr<Connection>> later_;      // for the next pass
+  std::deque<std::weak_ptr<Connection>> sheddable_;
   uint64_t pass_ = 0;
   size_t multiplexed_calls_ = 0;  // read in this pass
   std::unique_ptr<char[]> read_buffer_;

@@ -2,6 +2,7 @@
 #include <deque>
 
 #include "base/thread.h"
+#include "clients/ledger.h"
 #include "rpc/services/context.h"
 #include "rpc/services/serve_read.h"
 #include "rpc/services/write_commands.h"
@@ -124,8 +125,10 @@ class RenewalQueue {
 // and no other thread.
 class KeepAlive final : public http::StreamHandler {
  public:
-  KeepAlive(Context& context, std::shared_ptr<http::ServerStream> stream)
-      : context_(context), stream_(std::move(stream)) {}
+  KeepAlive(Context& context, http::StreamStart start)
+      : context_(context),
+        stream_(std::move(start.stream)),
+        meter_(start.info.peer != nullptr ? start.info.peer->meter : nullptr) {}
 
   bool may_receive() override { return waiting() < kKeepAlivesInFlightMax; }
   void on_message(http::MessagePtr request) override {
@@ -161,13 +164,15 @@ class KeepAlive final : public http::StreamHandler {
     context_.header.fill_at(context_.member.revision(), response.mutable_header());
     response.set_id(renewal.lease);
     response.set_ttl(renewal.ttl);
+    if (meter_ != nullptr) meter_->renewed_lease(std::chrono::seconds(renewal.ttl));
     sink.send(response);
   }
 
   Context& context_;
   const std::shared_ptr<http::ServerStream> stream_;
-  std::optional<Renewal> decided_;       // goes before what is in the queue
-  std::shared_ptr<RenewalQueue> later_;  // null: none had to wait yet
+  const std::shared_ptr<clients::Meter> meter_;  // null: the connection is not accounted for
+  std::optional<Renewal> decided_;               // goes before what is in the queue
+  std::shared_ptr<RenewalQueue> later_;          // null: none had to wait yet
   bool half_closed_ = false;
 };
 
@@ -185,7 +190,7 @@ void add_lease(http::Router& router, Context& context) {
                  .paths = {"/v3/lease/keepalive"},
                  .request = &LeaseKeepAliveRequest::default_instance(),
                  .open = [&context](http::StreamStart start) -> Result<std::unique_ptr<http::StreamHandler>> {
-                   return std::make_unique<KeepAlive>(context, std::move(start.stream));
+                   return std::make_unique<KeepAlive>(context, std::move(start));
                  }});
 }
 
