@@ -22,6 +22,7 @@ class HttpConnection {
   virtual void finish() = 0;                        // the tail of the request may go
   virtual void send(std::string_view /*bytes*/) {}  // see Stream::send
   virtual bool transferring() { return false; }     // see Exchange::transferring
+  virtual bool known_open() { return false; }       // an idle one; false if the transport cannot tell
   virtual void close() = 0;                         // the exchange is over, and hears nothing any more
 };
 

@@ -8,6 +8,8 @@ namespace conclave::inline v1::internal {
 
 namespace {
 
+constexpr int kHttpRequestTimeout = 408;
+
 thread_local int handlers_running = 0;
 
 struct Handling {
@@ -149,8 +151,10 @@ void HttpExchange::on_end(int status, std::string failure, bool reusable) {
     std::scoped_lock lock(connection_mutex_);
     connection_ = nullptr;
   }
-  if (const auto finished = std::exchange(finished_, nullptr))
-    finished(failure.empty() && reusable && !over_ ? After::kReusable : After::kBroken);
+  After after = reusable ? After::kReusable : After::kClosed;
+  if (!reusable && status == kHttpRequestTimeout) after = After::kDismissed;
+  if (!failure.empty()) after = After::kFailed;
+  if (const auto finished = std::exchange(finished_, nullptr)) finished(over_ ? After::kClosed : after);
   if (over_.exchange(true)) return;
   HttpReply reply{.status = status, .sent = sent(), .failure = std::move(failure)};
   {

@@ -25,7 +25,13 @@ class HttpExchange : public Stream, public std::enable_shared_from_this<HttpExch
   void set_header(std::string name, std::string value) { headers_.emplace_back(std::move(name), std::move(value)); }
   void refuse(HttpReply reply);  // instead of start()
 
-  enum class After { kReusable, kBroken, kStale };
+  enum class After {
+    kReusable,
+    kClosed,     // after a whole response, or because the exchange was given up
+    kDismissed,  // the member announced that it closes the connection, and did not process the request
+    kFailed,     // refused, reset or closed without a whole response
+    kStale,
+  };
   // `finished` runs before `done`, and tells what became of the connection. kStale: it was closed while it was idle and
   // nothing has left; `done` does not run. Start again on another one.
   void start(std::shared_ptr<HttpConnection> connection, std::function<void(After)> finished);

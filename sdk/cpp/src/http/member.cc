@@ -17,8 +17,10 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::chrono::seconds kIdleForWritesMax{10};
-constexpr std::chrono::seconds kIdleMax{25};      // cpprestsdk drops its own after 30 s to 60 s
-constexpr std::size_t kIdleConnectionsMax = 256;  // below the number of calling threads, connections are not reused
+constexpr std::chrono::seconds kIdleMax{25};          // cpprestsdk drops its own after 30 s to 60 s
+constexpr std::size_t kIdleConnectionsMax = 256;      // below the number of calling threads, connections are not reused
+constexpr std::chrono::seconds kKeepAfterRefusal{1};  // covers the caller's reaction to the failure
+constexpr std::chrono::seconds kRefusalWindow{5};     // a member at its limit closes a new stream's connection sooner
 constexpr const char* kRequireLeader = "Grpc-Metadata-Hasleader";
 
 Target target_of(const std::string& text, const Credentials& credentials) {
@@ -57,7 +59,9 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
     if (exchange->request().needs_leader) exchange->set_header(kRequireLeader, "true");
     if (exchange->request().heartbeats) exchange->set_header("Conclave-Heartbeats", "true");
     admit(exchange, true, [self = shared_from_this(), exchange] {
-      exchange->start(self->dialer_->dial(), [self, exchange = exchange.get()](HttpExchange::After after) {
+      const TimePoint old_at = BootClock::now() + kRefusalWindow;
+      exchange->start(self->dialer_->dial(), [self, exchange = exchange.get(), old_at](HttpExchange::After after) {
+        self->note_end(after, /*established=*/BootClock::now() >= old_at);
         const bool broke = after != HttpExchange::After::kReusable && exchange->sent() && !exchange->over();
         if (broke && self->credentials_.authorization) self->credentials_.authorization->stream_broke();
       });
@@ -67,8 +71,10 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
 
   void forget_idle() override {
     std::vector<Idle> dropped;
-    std::scoped_lock lock(mutex_);
-    dropped.swap(idle_);
+    std::unique_lock lock(mutex_);
+    if (BootClock::now() >= keep_idle_until_) return dropped.swap(idle_);
+    lock.unlock();
+    forget_closed();
   }
 
   std::string dns_problem() const override { return host_->problem(); }
@@ -86,14 +92,32 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
   }
 
   void run(const std::shared_ptr<HttpExchange>& exchange, bool fresh) {
-    const std::shared_ptr<HttpConnection> connection = acquire(fresh);
-    exchange->start(connection, [self = shared_from_this(), connection, exchange = exchange.get(),
-                                 fresh](HttpExchange::After after) {
+    std::shared_ptr<HttpConnection> connection = acquire(fresh);
+    const bool pooled = connection != nullptr;
+    if (!pooled) connection = dialer_->dial();
+    exchange->start(connection, [self = shared_from_this(), connection, exchange = exchange.get(), fresh,
+                                 pooled](HttpExchange::After after) {
       if (after == HttpExchange::After::kReusable) return self->release(connection);
-      if (after != HttpExchange::After::kStale) return;
-      self->forget_idle();  // it closed this one, so most likely all
+      if (after != HttpExchange::After::kStale) return self->note_end(after, pooled);
+      self->forget_closed();
       self->run(exchange->shared_from_this(), fresh);
     });
+  }
+
+  // Only the unannounced failure of an established connection suggests that the pooled ones are dead too.
+  void note_end(HttpExchange::After after, bool established) {
+    const bool failed = after == HttpExchange::After::kFailed;
+    if (!failed && after != HttpExchange::After::kDismissed) return;
+    std::scoped_lock lock(mutex_);
+    keep_idle_until_ = failed && established ? TimePoint{} : BootClock::now() + kKeepAfterRefusal;
+  }
+
+  // A member that stops closes all connections. One that needs room keeps those that renew leases.
+  void forget_closed() {
+    std::vector<Idle> all;  // the dropped ones are closed after the mutex is free
+    std::scoped_lock lock(mutex_);
+    all.swap(idle_);
+    std::ranges::copy_if(all, std::back_inserter(idle_), [](const Idle& one) { return one.connection->known_open(); });
   }
 
   struct Idle {
@@ -101,18 +125,18 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
     TimePoint since;
   };
 
+  // Returns null if the pool has no usable connection.
   std::shared_ptr<HttpConnection> acquire(bool fresh) {
     std::vector<Idle> dropped;  // closed after the mutex is free
     const auto oldest = BootClock::now() - (fresh ? kIdleForWritesMax : kIdleMax);
-    std::unique_lock lock(mutex_);
+    std::scoped_lock lock(mutex_);
     if (!idle_.empty() && idle_.back().since >= oldest) {
       auto connection = std::move(idle_.back().connection);
       idle_.pop_back();
       return connection;
     }
     dropped.swap(idle_);  // the newest is too old, so all are
-    lock.unlock();
-    return dialer_->dial();
+    return nullptr;
   }
 
   void release(std::shared_ptr<HttpConnection> connection) {
@@ -131,6 +155,7 @@ class HttpMember : public Member, public std::enable_shared_from_this<HttpMember
   const std::unique_ptr<Dialer> dialer_;
   std::mutex mutex_;
   std::vector<Idle> idle_;  // the newest last
+  TimePoint keep_idle_until_{};
 };
 
 class SystemTransport final : public Transport {

@@ -77,7 +77,8 @@ class Member {
   // `data` runs for each piece of a 200 answer, one at a time; `done` once at its end. A piece may still come while
   // cancel() runs.
   virtual std::shared_ptr<Stream> stream(StreamRequest request, StreamData data, HttpDone done) = 0;
-  // Closes the pooled connections. Behind a load balancer, a new one may reach another member.
+  // Closes the pooled connections. Behind a load balancer, a new one may reach another member. Just after a new
+  // connection has failed, it keeps those that are still open, because a member at its connection limit serves them.
   virtual void forget_idle() = 0;
   virtual std::string dns_problem() const = 0;  // empty unless the lookup of the host has failed or is overdue
 };

@@ -9,12 +9,17 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "conclave/client.h"
+#include "http/dialer.h"
+#include "http/exchange.h"
+#include "runtime/clock.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
 
@@ -55,6 +60,94 @@ TEST(Transport, LeavesTheApplicationsSocketsAlone) {
   EXPECT_TRUE(server.client().put("k", "v"));
   EXPECT_EQ(::fcntl(own, F_GETFD), 0);
   ::close(own);
+}
+
+// A member's pool, with connections whose fate the test decides.
+class Pool : public ::testing::Test {
+ protected:
+  struct Connection final : internal::HttpConnection {
+    void carry(std::shared_ptr<internal::HttpExchange> next) override {
+      if (!open) return next->on_stale();
+      exchange = std::move(next);
+    }
+    void finish() override {}
+    bool known_open() override { return open; }
+    void close() override {}
+    void end(int status, const char* failure = "") {
+      std::exchange(exchange, nullptr)->on_end(status, failure, status == 200);
+    }
+
+    bool open = true;
+    std::shared_ptr<internal::HttpExchange> exchange;
+  };
+  struct Dialer final : internal::Dialer {
+    explicit Dialer(Pool& test) : pool(test) {}
+    std::shared_ptr<internal::HttpConnection> dial() override {
+      return pool.dialed_.emplace_back(std::make_shared<Connection>());
+    }
+    Pool& pool;
+  };
+
+  // Connections 0 and 1 are pooled, and 1 is used first.
+  void SetUp() override {
+    for (int i = 0; i < 2; ++i) member_->get("/", [](const auto&) {});
+    for (const auto& connection : dialed_) connection->end(200);
+  }
+
+  // Makes a call, and returns the number of the connection that carried it.
+  std::size_t call(int status = 200, const char* failure = "") {
+    member_->get("/", [](const auto&) {});
+    std::size_t number = 0;
+    while (!dialed_.at(number)->exchange) ++number;
+    dialed_[number]->end(status, failure);
+    return number;
+  }
+
+  void refuse_stream() {
+    member_->stream(
+        {}, [](std::string_view) {}, [](const auto&) {});
+    dialed_.back()->end(0, "refused");
+  }
+
+  std::vector<std::shared_ptr<Connection>> dialed_;
+  const std::shared_ptr<internal::Member> member_ = internal::make_member(
+      "http://127.0.0.1:1", {}, [this](const internal::Target&) { return std::make_unique<Dialer>(*this); });
+};
+
+TEST_F(Pool, SurvivesTheRefusalOfANewConnection) {
+  refuse_stream();
+  member_->forget_idle();
+  EXPECT_EQ(call(), 1U);
+  internal::move_clock(1s);
+  member_->forget_idle();  // for another reason
+  EXPECT_EQ(call(), 3U);
+}
+
+TEST_F(Pool, SurvivesTheEvictionOfOneConnection) {
+  dialed_[1]->open = false;
+  EXPECT_EQ(call(), 0U);
+}
+
+TEST_F(Pool, SurvivesAClosingNotice) {
+  EXPECT_EQ(call(408), 1U);
+  member_->forget_idle();
+  EXPECT_EQ(call(), 0U);
+}
+
+TEST_F(Pool, IsDroppedAfterAPooledConnectionHasFailed) {
+  refuse_stream();
+  EXPECT_EQ(call(0, "reset"), 1U);
+  member_->forget_idle();
+  EXPECT_EQ(call(), 3U);
+}
+
+TEST_F(Pool, IsDroppedAfterAnOldStreamHasFailed) {
+  member_->stream(
+      {}, [](std::string_view) {}, [](const auto&) {});
+  internal::move_clock(5s);
+  dialed_.back()->end(0, "reset");
+  member_->forget_idle();
+  EXPECT_EQ(call(), 3U);
 }
 
 class TransportTls : public ::testing::Test {

@@ -78,6 +78,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
     to_member([this] { hang_up(); });
   }
 
+  bool known_open() const { return member_process_ != 0 && !closed_ && (!member_ended() || member_silent()); }
   bool carries_stream() const { return exchange_ && exchange_->lasting(); }
 
   // From now on, nothing arrives at the client. It may get a reset, perhaps much later.
@@ -275,6 +276,7 @@ class ClientNetwork::Connection final : public internal::HttpConnection {
   void carry(std::shared_ptr<internal::HttpExchange> exchange) override { socket_->carry(std::move(exchange)); }
   void finish() override { socket_->finish(); }
   void send(std::string_view bytes) override { socket_->send(bytes, false); }
+  bool known_open() override { return socket_->known_open(); }
   void close() override { socket_->close(); }
 
  private:

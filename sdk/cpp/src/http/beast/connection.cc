@@ -94,6 +94,11 @@ class Wire : public std::enable_shared_from_this<Wire> {
     return open_ && !closed_ && is_transferring(descriptor_);
   }
 
+  bool known_open() {
+    std::scoped_lock lock(mutex_);
+    return open_ && !closed_ && idle();
+  }
+
   // From any thread. The exchange hears nothing any more.
   void close() {
     const std::shared_ptr<HttpExchange> dropped = shut();
@@ -382,6 +387,7 @@ class BeastConnection : public HttpConnection {
   void finish() override { wire_->finish(); }
   void send(std::string_view bytes) override { wire_->send_more(bytes); }
   bool transferring() override { return wire_->transferring(); }
+  bool known_open() override { return wire_->known_open(); }
   void close() override { wire_->close(); }
 
  private:
