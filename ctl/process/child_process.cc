@@ -27,7 +27,7 @@ constexpr std::array kHandledSignals = {SIGCHLD, SIGHUP,  SIGINT,  SIGQUIT, SIGT
                                         SIGUSR2, SIGTSTP, SIGTTIN, SIGTTOU, SIGWINCH};
 constexpr int kTreePollMillis = 50;
 constexpr auto kLeasePoll = std::chrono::milliseconds(50);
-constexpr int kLateSignalMillis = 500;
+constexpr auto kLateSignal = std::chrono::milliseconds(500);
 constexpr auto kKillTimeout = std::chrono::seconds(5);
 constexpr pid_t kSentByKernel = -1;
 
@@ -124,7 +124,7 @@ void ChildProcess::signal(int number) {
   needs_terminal_ = false;  // the command continues, to handle the signal
 }
 
-void ChildProcess::wait_for_event(int timeout_millis) {
+bool ChildProcess::wait_for_event(int timeout_millis) {
   if (lease_ != nullptr) {
     if (const auto deadline = lease_->kill_at(); deadline > guard_deadline_ + kLeasePoll) {
       guard_deadline_ = deadline;
@@ -135,7 +135,7 @@ void ChildProcess::wait_for_event(int timeout_millis) {
     timeout_millis = timeout_millis < 0 ? due : std::min(timeout_millis, due);
   }
   std::array<pollfd, 2> readable = {{{signal_pipe[0], POLLIN, 0}, {guard_.socket, POLLIN, 0}}};
-  ::poll(readable.data(), readable.size(), timeout_millis);
+  return ::poll(readable.data(), readable.size(), timeout_millis) != 0;
 }
 
 int ChildProcess::handle_signals() {
@@ -163,7 +163,9 @@ void ChildProcess::lend_terminal() {
   } else if (const pid_t owner = terminal_.foreground(); owner > 0 && owner != guard_.pid) {
     needs_terminal_ = true;
     // The job was stopped and continued. After `kill %1`, another thread may still be handling the SIGTERM.
-    if (owner != ::getpgrp()) wait_for_event(kLateSignalMillis);
+    const auto until = std::chrono::steady_clock::now() + kLateSignal;
+    while (owner != ::getpgrp() && std::chrono::steady_clock::now() < until && !wait_for_event(kTreePollMillis))
+      continue;
   }
 }
 

@@ -62,7 +62,7 @@ class ChildProcess {
 
  private:
   void send(GuardMessage::Type type, std::int64_t value = 0) const;
-  void wait_for_event(int timeout_millis);
+  bool wait_for_event(int timeout_millis);  // false after the timeout, which a lease shortens
   void wait_and_resume(int timeout_millis);
   bool must_stop() const { return expired_ || (lease_ != nullptr && lease_->must_stop()); }
   int handle_signals();  // returns as wait() does

@@ -1,5 +1,5 @@
-// Keeps readers and permits off a name that another kind of lock uses. They queue in a part of `<name>/` only, whereas a
-// mutex, an election or a writer sees every key there.
+// Keeps readers and permits off a name that another kind of lock uses. They queue in a part of `<name>/` only, whereas
+// a mutex, an election or a writer sees every key there.
 #pragma once
 
 #include <string>
