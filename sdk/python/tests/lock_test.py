@@ -3,6 +3,7 @@ import asyncio
 import gc
 import threading
 from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import ExitStack
 
 import pytest
 from conclave_sdk import Client, Closed, Code, Compare, DeadlineExceeded, Error, Leader, LockLost, Put
@@ -150,6 +151,34 @@ def test_a_dropped_hold_lasts_until_its_client_closes(client, other, acquire, in
     assert not client.mutex("locks/a").acquire(blocking=False)  # which would wait for a release in the background
     client.close()
     assert contenders(other) == 0
+
+
+@pytest.mark.parametrize("block", [lambda c: c.lock("locks/a"), lambda c: c.mutex("locks/a")])
+def test_a_block_that_an_exit_stack_gives_up_stays_held(client, block):
+    with pytest.warns(RuntimeWarning, match="stays held"):
+        with ExitStack() as stack:
+            stack.enter_context(block(client))
+            stack.pop_all()
+        gc.collect()
+    assert not client.mutex("locks/a").acquire(blocking=False)
+
+
+def test_a_hold_that_is_dropped_while_a_cancellation_is_handled_stays_held(client):
+    holds = [client.lock("locks/a")]
+    try:
+        raise asyncio.CancelledError
+    except asyncio.CancelledError:
+        with pytest.warns(RuntimeWarning, match="stays held"):
+            holds.clear()
+    assert not client.mutex("locks/a").acquire(blocking=False)
+
+
+def test_dropping_a_lost_hold_frees_its_name(client, other):
+    term = client.campaign("locks/a", "me")
+    other.delete(term.key)
+    assert term.wait_lost(30)
+    del term
+    client.campaign("locks/a", "me", timeout=30).resign()
 
 
 @pytest.mark.parametrize("acquire", [lambda c: c.lock_async("locks/a"), lambda c: c.campaign_async("locks/a", "me")])

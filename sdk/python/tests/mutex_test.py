@@ -274,6 +274,12 @@ def test_acquire_holds_without_its_object_until_release_or_close(client, other, 
     assert make(other).acquire(blocking=False)
 
 
+def test_the_order_of_names_does_not_matter_to_release(client):
+    client.mutex("a", "b").acquire()
+    client.mutex("b", "a").release()
+    assert client.get_prefix("") == []
+
+
 def test_acquire_holds_without_its_client_object(run_python):
     assert run_python("""
         import asyncio, gc

@@ -71,7 +71,7 @@ def test_ctrl_c_at_any_line_of_a_call_raises_nothing_else_and_leaves_no_lock(scr
 
 def test_ctrl_c_at_any_line_of_a_block_leaves_no_lock(script):
     process = script("""
-        import itertools
+        import itertools, warnings
         def interrupt_at(line):
             lines = itertools.count()
             def trace(frame, event, argument):
@@ -79,6 +79,7 @@ def test_ctrl_c_at_any_line_of_a_block_leaves_no_lock(script):
                     raise KeyboardInterrupt
                 return trace
             sys.settrace(trace)
+        warnings.filterwarnings("ignore", "the Lock acquired here was released")
         for line in itertools.count():
             mutex = client.mutex("a")
             try:

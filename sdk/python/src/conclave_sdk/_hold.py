@@ -1,6 +1,5 @@
 """What locks and leaderships have in common."""
 import functools
-import sys
 from _thread import allocate_lock
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from typing import Any, ClassVar, Generic, ParamSpec, TypeVar
@@ -8,7 +7,7 @@ from typing import Any, ClassVar, Generic, ParamSpec, TypeVar
 from ._calls import Call, Wait
 from ._durations import Deadline, milliseconds, wait_limit
 from ._native import Pointer, lib, to_str
-from ._operations import awaitable, blocking
+from ._operations import Delivered, awaitable, blocking
 from ._reports import Caller, logger
 from ._resource import AsyncResource, Resource
 from .connection import Connection
@@ -31,7 +30,7 @@ class _Anchor(Resource):
         super()._release()
 
 
-class Hold(Resource):
+class Hold(Resource, Delivered):
     """Serves one `with` block. Leaving the block releases it, and raises LockLost if it was lost before."""
 
     token: int  #: the fencing token
@@ -44,7 +43,6 @@ class Hold(Resource):
     def __init__(self, pointer: Pointer, client: Connection, name: Any) -> None:
         self._identify(pointer, name)
         self._client, self._caller = client, Caller()
-        self._handling = id(sys.exc_info()[1])
         self._ended = False  # by the program itself
         self._entry = allocate_lock()  # taken by the first `with`, and never released
         self._over: list[Call] = []  # the first one wakes wait_lost
@@ -82,7 +80,7 @@ class Hold(Resource):
         self.__exit__(None)
 
     def __enter__(self: H) -> H:  # noqa: PYI019 (typing.Self needs Python 3.11)
-        self._managed = True
+        self._managed = Caller().module != "contextlib"  # ExitStack.pop_all() drops a block that goes on
         if self._entry.acquire(blocking=False) and not self._ended:
             return super().__enter__()
         kind, state = (Error, "in use by a `with` block") if self._is_open() else (Closed, "released")
@@ -93,13 +91,14 @@ class Hold(Resource):
     def __del__(self) -> None:
         if not self._is_open() or not self._client._is_open():
             return
-        # A new Ctrl-C or cancellation drops results on purpose.
-        interrupted = not isinstance(error := sys.exc_info()[1], Exception | None) and id(error) != self._handling
-        if interrupted or self._ended or self._managed:
+        entered, held = self._entry.locked(), self.held
+        if self._managed or self._ended or not self._delivered or not held:
             self._release()
-        else:
-            self._caller.warn(f"the {type(self).__name__} acquired here stays held until its client closes, because "
-                              "the program no longer refers to it; use a `with` block")
+            if not entered or self._ended or not held:
+                return
+        fate = "was released" if self._managed else "stays held until its client closes"
+        self._caller.warn(f"the {type(self).__name__} acquired here {fate}, because the program no longer refers to it; "
+                          "use a `with` block")
 
     def _identify(self, pointer: Pointer, name: Any) -> None:
         self.token, self.key = self._function("token")(pointer), to_str(self._function("key")(pointer))

@@ -84,7 +84,7 @@ class Holders:
                                        arguments)
         self._client, self._name, self._timeout, self._exclusive = client, name, timeout, exclusive
         self._owned = owned  # whether a running owner's lock can be released only by that owner
-        self._recipe = name, recipe
+        self._recipe = frozenset(name if isinstance(name, tuple) else [name]), recipe
         # Each access to these is one atomic step.
         self._statements: set[weakref.ref[Statement]] = set()
         self._shared: _Acquired | None = None  # all other locks

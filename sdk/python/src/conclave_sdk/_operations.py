@@ -18,6 +18,17 @@ F = TypeVar("F", bound=Callable[..., Any])
 Steps: TypeAlias = Coroutine[Any, Any, T]
 
 
+class Delivered:
+    """A result that needs to know whether the program has received it, or its operation was interrupted."""
+
+    _delivered = False
+
+
+def _mark(result: list[Any], delivered: bool) -> None:
+    if result and isinstance(result[0], Delivered):
+        result[0]._delivered = delivered
+
+
 def _waits(operation: Callable[..., Steps[T]], args: Any, kwargs: Any, result: list[T]) -> Generator[Wait, None, None]:
     result.append((yield from operation(*args, **kwargs).__await__()))
 
@@ -25,6 +36,7 @@ def _waits(operation: Callable[..., Steps[T]], args: Any, kwargs: Any, result: l
 def _abandon(waits: Generator[Wait, None, None], result: list[T], error: BaseException) -> None:
     """Drops all references to an operation's calls and handles, which would keep locks and records alive."""
     waits.close()
+    _mark(result, delivered=False)
     result.clear()
     for frame, _ in traceback.walk_tb(error.__traceback__):
         if frame.f_globals.get("__name__", "").startswith("conclave_sdk."):
@@ -39,6 +51,7 @@ def run(operation: Callable[P, Steps[T]], /, *args: P.args, **kwargs: P.kwargs) 
     try:
         for _ in map(Wait.block, waits):  # this frame cannot be cleared, so it keeps no Wait
             pass
+        _mark(result, delivered=True)
         return result.pop()
     except BaseException as error:
         _abandon(waits, result, error)
@@ -52,6 +65,7 @@ async def run_async(operation: Callable[P, Steps[T]], /, *args: P.args, **kwargs
     try:
         for wait in waits:
             await wait.suspend(mailbox)
+        _mark(result, delivered=True)
         return result.pop()
     except BaseException as error:
         _abandon(waits, result, error)

@@ -17,9 +17,14 @@ class Caller:
             frame = frame.f_back
         self._file, self._line, self._globals = frame.f_code.co_filename, frame.f_lineno, frame.f_globals
 
+    @property
+    def module(self) -> str:
+        """The name of the calling module."""
+        return str(self._globals.get("__name__", ""))
+
     def warn(self, message: str) -> None:
         """By default, Python shows each message once for each line."""
-        warnings.warn_explicit(message, RuntimeWarning, self._file, self._line, self._globals.get("__name__", ""),
+        warnings.warn_explicit(message, RuntimeWarning, self._file, self._line, self.module,
                                self._globals.setdefault("__warningregistry__", {}))
 
 
