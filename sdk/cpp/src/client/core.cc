@@ -221,14 +221,15 @@ bool Core::wait_idle(const Limit& limit) {
   return run_blocking(wait_until(*this, idle_, idle, limit)).has_value();
 }
 
+Core::Closers Core::take_closers() {
+  std::scoped_lock lock(mutex_);
+  return std::exchange(closers_, {});
+}
+
 Status Core::close(const CallOptions& call) {
   if (forked()) return fail(forked_error());
   if (closed_.exchange(true)) return {};
-  decltype(closers_) closers;
-  {
-    std::scoped_lock lock(mutex_);
-    closers.swap(closers_);
-  }
+  const Closers closers = take_closers();
   connection_.changed();
   const auto run = [&closers](Closer kind) {
     for (const auto& [number, closer] : closers)
@@ -254,6 +255,8 @@ Status Core::close(const CallOptions& call) {
 void Core::shut_down() {
   if (stopped_.exchange(true)) return;
   const Limit farewell(after(tuning_.farewell));
+  for (const auto& [number, closer] : take_closers())  // of sessions that only a pending call keeps alive
+    if (closer.first == Closer::kImmediate) closer.second();
   // Background work needs the timer thread, but no callback thread.
   if (!loop_->on_thread() && wait_idle(farewell) && !release_sent_) release_results_now(*this, farewell);
   flush_log();

@@ -174,6 +174,8 @@ class Core : public std::enable_shared_from_this<Core> {
   void shut_down();
 
  private:
+  using Closers = std::map<std::uint64_t, std::pair<Closer, std::function<void()>>>;
+  Closers take_closers();
   friend WatchHub& watch_hub(Core& core);
   void tell(const CallReport& report);
   void flush_log();
@@ -223,7 +225,7 @@ class Core : public std::enable_shared_from_this<Core> {
   std::atomic<std::size_t> pending_calls_{0};
   std::mutex mutex_;
   std::uint64_t last_number_ = 0;
-  std::map<std::uint64_t, std::pair<Closer, std::function<void()>>> closers_;
+  Closers closers_;
 
   const std::unique_ptr<Firing> firing_ = platform().start_firing();
   const std::unique_ptr<Loop> loop_ = platform().start_loop("conclave-timer");  // its thread may use all of the above

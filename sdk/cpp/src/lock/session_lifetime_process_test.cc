@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "client/core.h"
 #include "conclave/conclave.h"
 #include "conclave/nonblocking.h"
 #include "support/test_server.h"
@@ -69,6 +70,23 @@ TEST_F(LocalSession, LivesUntilACommitInFlightHasEnded) {
                         [&done](Result<TxnResult> result) { done.set_value(std::move(result)); });
   }
   EXPECT_TRUE(done.get_future().get());
+  EXPECT_TRUE(testing::keys_become(client, "marker", 0));
+}
+
+TEST_F(LocalSession, EndsWithItsClientDespiteAPendingCall) {
+  std::optional<Presence> staying;
+  {
+    const Client own = server.client();
+    internal::Access::core(own).tuning().farewell = 1h;
+    const Session session = Session::open(own, {.ttl = 600s}).or_throw();
+    client.put("marker", "", {.lease = session.lease()}).or_throw();
+    auto other = std::async(std::launch::async, [this] {
+      return DoubleBarrier(Session::open(client, {.ttl = 600s}).or_throw(), "b", 2).enter().or_throw();
+    });
+    Presence inside = DoubleBarrier(session, "b", 2).enter().or_throw();
+    staying = other.get();
+    nonblocking::leave(inside, {}, [](const Status& /*unused*/) {});
+  }
   EXPECT_TRUE(testing::keys_become(client, "marker", 0));
 }
 
