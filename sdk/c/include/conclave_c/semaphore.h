@@ -14,7 +14,7 @@ extern "C" {
 
 // Waits its turn, with timeout -1 without limit; ends early with CONCLAVE_ABORTED when the session is lost and has no
 // `reopen`, with CONCLAVE_CANCELLED when `stop` (may be NULL) asks for it. One session may hold several permits.
-// CONCLAVE_FAILED_PRECONDITION: the semaphore is used with another limit.
+// CONCLAVE_FAILED_PRECONDITION: the name is used for another kind of lock, or with another limit.
 CONCLAVE_API conclave_code conclave_semaphore_acquire(conclave_session* session, conclave_str name, int32_t limit,
                                                       int64_t timeout_ms, conclave_stop* stop, conclave_lock** permit,
                                                       conclave_error* error);

@@ -13,7 +13,7 @@ extern "C" {
 
 // Wait their turn, with timeout -1 without limit; end early with CONCLAVE_ABORTED when the session is lost and has no
 // `reopen`, with CONCLAVE_CANCELLED when `stop` (may be NULL) asks for it. Threads of one session are like any others.
-// CONCLAVE_FAILED_PRECONDITION: another program uses a name below this one, or a conclave_mutex of the same name.
+// CONCLAVE_FAILED_PRECONDITION: the name is used for another kind of lock or, for a writer, a name below it is in use.
 CONCLAVE_API conclave_code conclave_shared_mutex_lock(conclave_session* session, conclave_str name, int64_t timeout_ms,
                                                       conclave_stop* stop, conclave_lock** lock, conclave_error* error);
 CONCLAVE_API conclave_code conclave_shared_mutex_lock_shared(conclave_session* session, conclave_str name,

@@ -24,11 +24,14 @@ LockName::LockName(std::string given, const std::string& below, const std::strin
 }
 
 Status check_not_below(const LockName& name, const std::string& key) {
-  const auto slashes = std::count(key.begin() + static_cast<std::ptrdiff_t>(name.range.size()), key.end(), '/');
-  if (slashes + 1 == name.parts) return {};
-  return fail(
-      Code::kFailedPrecondition,
-      key + " belongs to " + (slashes >= name.parts ? "a name nested under " : "another kind of lock on ") + name.name);
+  const std::string_view rest = std::string_view(key).substr(name.range.size());
+  const auto slashes = std::ranges::count(rest, '/');
+  if (slashes + 1 == name.parts && (slashes == 0 || rest.starts_with("read/") || rest.starts_with("write/"))) return {};
+  return fail(Code::kFailedPrecondition, key + " belongs to " +
+                                             (slashes > 0 && !rest.starts_with("read/") && !rest.starts_with("write/")
+                                                  ? "a name nested under "
+                                                  : "another kind of lock on ") +
+                                             name.name);
 }
 
 const char* name_of(HoldKind kind) {

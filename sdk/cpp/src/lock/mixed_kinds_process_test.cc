@@ -93,6 +93,21 @@ TEST_F(MixedKinds, APermitIsRefusedForAReaderBehindMuchData) {
   EXPECT_EQ(permit.error().message, reading.key() + " belongs to another kind of lock on l");
 }
 
+// Otherwise it could acquire the lock beside a semaphore that has only seen the nested keys.
+TEST_F(MixedKinds, AWriterDoesNotWaitBehindANestedName) {
+  const Lock nested = Mutex(one, "l/0").lock().or_throw();
+  const auto writer = SharedMutex(two, "l").lock({.timeout = 20s});
+  ASSERT_FALSE(writer);
+  EXPECT_EQ(writer.error().message, nested.key() + " belongs to a name nested under l");
+}
+
+TEST_F(MixedKinds, AReaderLeavesTheMarkersOfOtherKindsAlone) {
+  for (const char* key : {"l/1--0", "l/abcdef0123--0"}) client.put(key, "", {.lease = one.lease()}).or_throw();
+  const auto reading = SharedMutex(two, "l").try_lock_shared().or_throw();
+  EXPECT_TRUE(reading);
+  EXPECT_EQ(testing::keys_below(client, "l/"), 3);
+}
+
 TEST_F(MixedKinds, ADeletedLimitIsStoredAgainWhilePermitsAreHeld) {
   const Lock permit = Semaphore(one, "s", 2).acquire().or_throw();
   client.del("s/limit").or_throw();

@@ -89,6 +89,7 @@ bool QueueWaiter::found_stale_key(const TxnResult& result) {
 
 // A marker or witness is younger than its holder's key, so one that is the oldest key has no holder.
 bool QueueWaiter::found_stale_marker(const TxnResult& result) {
+  if (result.succeeded) return false;
   const auto oldest = range_result(result, 1);
   if (!oldest || (*oldest)->kvs.empty() || !is_marker_key((*oldest)->kvs.front())) return false;
   const KeyValue& marker = (*oldest)->kvs.front();
@@ -157,12 +158,14 @@ Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
     step_ = Step::kReadOldest;
     return Next::kRequest;
   }
+  // Also for the oldest key, although it may be gone at the next read: a new semaphore relies on that.
+  if (auto checked = check_not_below(hold_.name(), older.key); !checked && !is_marker_key(older))
+    return fail(std::move(checked.error()));
   if (step != Step::kReadPredecessor) set_blocker(older);
   if (step == Step::kEnqueue) {
     const bool only_other = sees_own_key() && (*range)->count == 2 && is_contender(older);
     return only_other ? await(older, true, result.revision) : read_locally(result.revision);
   }
-  if (auto checked = check_not_below(hold_.name(), older.key); !checked) return fail(std::move(checked.error()));
   if (step != Step::kReadPredecessor || !sees_own_key()) return await(older, false, result.revision);
   const KeyValue& second = (*range)->kvs.back();
   return await(is_contender(second) ? second : older, (*range)->kvs.size() == 1, result.revision);
