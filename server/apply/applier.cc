@@ -97,7 +97,7 @@ Status Applier::bootstrap(const std::vector<Member>& members, uint64_t index, ui
   return set_members(std::move(all), std::move(meta));
 }
 
-Status Applier::leave_alone(uint64_t id) {
+Status Applier::leave_alone(uint64_t id, uint64_t recovery_term) {
   Members all;
   {
     MutexLock lock(state_->mutex);
@@ -113,6 +113,7 @@ Status Applier::leave_alone(uint64_t id) {
     change.set_id(member.id);
     TRY(all.change(change));
   }
+  all.set_recovery_term(std::max(all.recovery_term(), recovery_term));
   return set_members(std::move(all), state_->parts.store.meta());
 }
 
@@ -386,6 +387,11 @@ Applier::OnceStats Applier::once_stats() const {
 bool Applier::began_with_once_support() const {
   MutexLock lock(state_->mutex);
   return state_->members.began_with_once_support();
+}
+
+uint64_t Applier::recovery_term() const {
+  MutexLock lock(state_->mutex);
+  return state_->members.recovery_term();
 }
 
 StateHashes Applier::state_hashes() const {

@@ -325,6 +325,40 @@ TEST(Entries, TheNoOpOfALeaderMovesTheAppliedIndexOnly) {
   EXPECT_TRUE(machine.applier->apply({})) << "no entry at all";
 }
 
+TEST(Entries, ARevisionJumpKeepsTheHistoryAndStopsAtTheLastRevision) {
+  Machine machine;
+  const auto jump = [&machine](int64_t floor, int64_t distance) {
+    conclavepb::Entry entry;
+    entry.mutable_revision_jump()->set_floor(floor);
+    entry.mutable_revision_jump()->set_distance(distance);
+    return machine.log(entry);
+  };
+  const std::vector<LogEntry> batch{machine.log(machine.command(put("a", "1"))), jump(50, 1000),
+                                    machine.log(machine.command(put("b", "2"))), jump(51, 1000), jump(0, -1)};
+  ASSERT_TRUE(machine.applier->apply(batch));
+  const auto readable = [&machine] {
+    std::string revisions;
+    for (int64_t revision = 1; revision <= 1052; ++revision) {
+      if (machine.mvcc->reader()->get("a", revision)) revisions += std::to_string(revision) + " ";
+    }
+    return revisions;
+  };
+  EXPECT_EQ(readable(), "1 2 50 51 1051 ");
+  machine.open();
+  EXPECT_EQ(readable(), "1 2 50 51 1051 ");
+  machine.run(machine.compaction(20));
+  EXPECT_EQ(machine.settle(), "");
+  EXPECT_EQ(readable(), "20 50 51 1051 ") << "hashes begin with a read at the compacted revision";
+  machine.open();
+  EXPECT_EQ(readable(), "20 50 51 1051 ");
+  EXPECT_EQ(machine.read(range("a")), "@1051 [a=1 c2 m2 v1] of 1");
+  EXPECT_EQ(machine.read(range("b")), "@1051 [b=2 c51 m51 v1] of 1");
+
+  const std::vector<LogEntry> too_far{jump(INT64_MAX, 0), jump(0, INT64_MAX)};
+  ASSERT_TRUE(machine.applier->apply(too_far));
+  EXPECT_EQ(machine.mvcc->published().revision, mvcc::kMainMax);
+}
+
 TEST(Entries, OutcomesSayWhoAsked) {
   Machine machine;
   std::vector<LogEntry> batch{machine.log(machine.command(put("a"))), machine.log(machine.command(put("", "b")))};
@@ -343,7 +377,7 @@ TEST(Entries, NewerVersionsAndGarbageStopTheMember) {
   conclavepb::Entry entry = machine.command(put("a"));
   entry.set_version(kEntryVersion + 1);
   EXPECT_EQ(machine.run(entry),
-            "stops: entry 1 of the log has version 4, but this release supports 3 at most: run a newer release on this "
+            "stops: entry 1 of the log has version 5, but this release supports 4 at most: run a newer release on this "
             "data directory");
   LogEntry garbage{
       .index = 1, .term = 3, .type = EntryType::kCommand, .data = std::make_shared<const Bytes>("\xff\xff")};
@@ -364,7 +398,7 @@ TEST(Entries, WhatWouldStopTheMemberIsSeenBefore) {
   EXPECT_TRUE(check_command(entry.SerializeAsString()));
   entry.set_version(kEntryVersion + 1);
   EXPECT_EQ(check_command(entry.SerializeAsString()).error(),
-            (Error{Code::kFailedPrecondition, "etcdserver: entry of version 4, the leader knows 3 at most"}));
+            (Error{Code::kFailedPrecondition, "etcdserver: entry of version 5, the leader knows 4 at most"}));
   EXPECT_EQ(check_command("\xff\xff").error(),
             (Error{Code::kInvalidArgument, "etcdserver: entry that cannot be read"}));
   entry.set_version(kEntryVersion);

@@ -30,7 +30,7 @@ Entry::CommandCase peek_command(const Bytes& data) {
     if (!skip_value(input, tag & 7)) return Entry::COMMAND_NOT_SET;
     const auto field = static_cast<int>(tag >> 3);
     if (field < Entry::kPutFieldNumber) continue;
-    if (field > Entry::kClientChangeFieldNumber || (tag & 7) != kLengthDelimited) return Entry::COMMAND_NOT_SET;
+    if (field > Entry::kRevisionJumpFieldNumber || (tag & 7) != kLengthDelimited) return Entry::COMMAND_NOT_SET;
     command = static_cast<Entry::CommandCase>(field);
   }
   return command;

@@ -83,6 +83,16 @@ Reply compact(Batch& batch, const etcdserverpb::CompactionRequest& request) {
   return reply;
 }
 
+// The distance is no minimum. It would put the revision ahead of the clock, where a later jump from older data would
+// not pass it.
+Reply jump_revision(Batch& batch, const conclavepb::RevisionJump& jump) {
+  const int64_t from = batch.writer.revision();
+  const int64_t distance = jump.floor() > from ? jump.floor() - from : jump.distance();
+  const int64_t to = from + std::clamp<int64_t>(distance, 0, mvcc::kMainMax - from);
+  if (to > from) batch.writer.skip_to(to);
+  return Reply{};
+}
+
 Result<Reply> grant(Batch& batch, const conclavepb::LeaseGrant& request) {
   const int64_t ttl = std::max<int64_t>(1, request.ttl());
   if (Status granted = batch.leases.grant(request.id(), ttl); !granted) return refuse(granted.error());
@@ -191,6 +201,8 @@ Result<Reply> execute_command(Batch& batch, const LogEntry& log, const Entry& en
       return log_in(batch, entry);
     case Entry::kClientChange:
       return change_clients(batch, entry, log.index);
+    case Entry::kRevisionJump:
+      return jump_revision(batch, entry.revision_jump());
     case Entry::COMMAND_NOT_SET:
       break;
   }
@@ -233,6 +245,8 @@ const char* operation_name(const Entry& entry) {
       return "Authenticate";
     case Entry::kClientChange:
       return "ClientChange";
+    case Entry::kRevisionJump:
+      return "RevisionJump";
     case Entry::COMMAND_NOT_SET:
       break;
   }

@@ -158,7 +158,7 @@ class Machine {
   template <class Fill>
   static conclavepb::Entry make(const Fill& fill) {
     conclavepb::Entry entry;
-    entry.set_version(kEntryVersion);
+    entry.set_version(kOnceEntryVersion);
     entry.set_request_id(77);
     entry.set_proposer(1);
     fill(entry);

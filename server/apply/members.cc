@@ -34,6 +34,7 @@ Result<Members> Members::parse(const Bytes& stored) {
   }
   members.removed_.insert(list.removed().begin(), list.removed().end());
   members.began_with_once_support_ = list.began_with_once_support();
+  members.recovery_term_ = list.recovery_term();
   return members;
 }
 
@@ -45,6 +46,7 @@ Bytes Members::serialize() const {
   }
   for (const uint64_t id : removed_) list.add_removed(id);
   list.set_began_with_once_support(began_with_once_support_);
+  list.set_recovery_term(recovery_term_);
   return list.SerializeAsString();
 }
 

@@ -52,6 +52,10 @@ class Members {
   void begin_with_once_support() { began_with_once_support_ = true; }
   bool began_with_once_support() const;  // and every member has announced itself
 
+  // The Raft term of the last restore or forced start that needs a revision jump, or 0.
+  void set_recovery_term(uint64_t term) { recovery_term_ = term; }
+  uint64_t recovery_term() const { return recovery_term_; }
+
   std::vector<Member> list() const;       // by id
   std::vector<uint64_t> removed() const;  // by id
   bool empty() const { return members_.empty(); }
@@ -63,6 +67,7 @@ class Members {
   std::map<uint64_t, Member> members_;
   std::set<uint64_t> removed_;
   bool began_with_once_support_ = false;
+  uint64_t recovery_term_ = 0;
 };
 
 }  // namespace apply

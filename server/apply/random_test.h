@@ -26,7 +26,7 @@ class RandomEntries {
   // `index`: of the entry; revisions are guessed from it.
   conclavepb::Entry next(uint64_t index, uint64_t term) {
     conclavepb::Entry entry;
-    entry.set_version(kEntryVersion);
+    entry.set_version(kOnceEntryVersion);
     entry.set_request_id(index);
     entry.set_proposer(1);
     about_ = static_cast<int>(index);

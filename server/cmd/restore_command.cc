@@ -26,12 +26,14 @@ constexpr const char* kUsage =
     "           [--bump-revision NUMBER --mark-compacted] [--skip-hash-check] [--config-file FILE]\n\n"
     "Creates the data directory for a member of a new cluster from a snapshot (`conclavectl snapshot save`)\n"
     "of Conclave or of etcd 3.4 to 3.7. Keys keep their history and revisions; leases, users and roles are kept too.\n"
+    "The new cluster skips all revisions that the old one can have used, so that fencing tokens keep rising.\n"
+    "A snapshot of etcd continues at its own revision.\n"
     "Restore every member from the same file, then start them with the same flags.\n"
     "The data directory must be absent or empty, and --wal-dir must hold no log.\n"
     "The server's environment variables apply. If a restore is interrupted, run it again.\n\n"
     "  --config-file      take the name, directories and cluster settings from the member's file\n"
-    "  --bump-revision    add NUMBER to the revision, so that clients of the old cluster never see it decrease\n"
-    "  --mark-compacted   compact up to the new revision, so that clients reload; required with --bump-revision\n"
+    "  --bump-revision    add exactly NUMBER to the revision instead; 0 keeps it\n"
+    "  --mark-compacted   compact up to the new revision, so that clients reload; required if NUMBER is above 0\n"
     "  --skip-hash-check  accept a file from a data directory (snap/*.snap, or etcd's member/snap/db),\n"
     "                     which has no SHA-256 trailer\n";
 
@@ -79,10 +81,10 @@ Result<Command> read_command(int argc, const char* const* argv) {
       TRY_ASSIGN(command.mark_compacted, read_switch(name, value, has_value));
     } else if (name == "bump-revision") {
       if (!has_value && i + 1 < argc) value = argv[++i];
-      const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), command.what.bump_revision);
+      int64_t& bump = command.what.bump_revision.emplace();
+      const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), bump);
       constexpr int64_t kBumpMax = int64_t{1} << 60;
-      if (error != std::errc() || end != value.data() + value.size() || command.what.bump_revision < 0 ||
-          command.what.bump_revision > kBumpMax) {
+      if (error != std::errc() || end != value.data() + value.size() || bump < 0 || bump > kBumpMax) {
         return fail(Code::kInvalidArgument, "--bump-revision: expected a number from 0 to 2^60");
       }
     } else {
@@ -90,7 +92,7 @@ Result<Command> read_command(int argc, const char* const* argv) {
     }
   }
   if (command.what.file.empty()) return fail(Code::kInvalidArgument, "snapshot restore requires exactly one argument");
-  if ((command.what.bump_revision > 0) != command.mark_compacted) {
+  if ((command.what.bump_revision.value_or(0) > 0) != command.mark_compacted) {
     return fail(Code::kInvalidArgument, "--mark-compacted required if --bump-revision > 0, and not allowed otherwise");
   }
   return command;
@@ -141,6 +143,26 @@ Status restore(Command& command, member::RestoredFolder* restored, std::string* 
   return {};
 }
 
+void explain_revisions(const member::Restoring& what, long long revision) {
+  if (what.jumps()) {
+    std::fputs("conclave: when the cluster starts, its revision jumps ahead, so that fencing tokens keep rising\n",
+               stderr);
+  } else if (!what.converted) {
+    std::fprintf(
+        stderr,
+        "conclave: warning: the cluster continues at revision %lld. If clients have seen a later one, they can "
+        "miss watch events, and fencing tokens can repeat. To prevent this, restore without --bump-revision "
+        "and --mark-compacted\n",
+        revision);
+  } else if (what.bump_revision.value_or(0) == 0) {
+    std::fprintf(stderr,
+                 "conclave: the cluster continues at etcd's revision %lld. Resource versions and fencing tokens stay "
+                 "valid if etcd accepted no write after this snapshot. If it did, those writes are lost; restore with "
+                 "--bump-revision 1000000000 --mark-compacted, so that no revision is used twice\n",
+                 revision);
+  }
+}
+
 }  // namespace
 
 int snapshot_command(int argc, const char* const* argv) {
@@ -171,18 +193,6 @@ int snapshot_command(int argc, const char* const* argv) {
     std::fputs("conclave: warning: this is a snapshot of an empty store; if data is missing, restore an earlier one\n",
                stderr);
   }
-  if (command->what.bump_revision == 0 && command->what.converted) {
-    std::fprintf(stderr,
-                 "conclave: the cluster continues at etcd's revision %lld. Resource versions and fencing tokens stay "
-                 "valid if etcd accepted no write after this snapshot. If it did, those writes are lost; restore with "
-                 "--bump-revision 1000000000 --mark-compacted, so that no revision is used twice\n",
-                 static_cast<long long>(restored.revision));
-  } else if (command->what.bump_revision == 0) {
-    std::fprintf(stderr,
-                 "conclave: warning: revisions go back to %lld. Clients that saw later revisions can miss watch events "
-                 "or keep stale caches, and fencing tokens can repeat. To prevent this, restore with "
-                 "--bump-revision 1000000000 --mark-compacted\n",
-                 static_cast<long long>(restored.revision));
-  }
+  explain_revisions(command->what, restored.revision);
   return 0;
 }

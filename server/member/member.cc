@@ -9,6 +9,7 @@
 #include "member/data/forced_start.h"
 #include "member/data/log_binding.h"
 #include "member/data/origin.h"
+#include "member/data/revision_jump.h"
 #include "member/member_of.h"
 
 namespace member {
@@ -86,7 +87,8 @@ Status MemberOf::open() {
   TRY(check_membership(membership));
   if (!founding) TRY(check_unrecorded_origin(world_.disk, options_, cluster_id(), membership.list()));
   TRY(bind_log(world_.disk, options_));
-  TRY(apply_force_flag(world_.disk, options_, member_id(), membership.list(), [this] { return go_on_alone(); }));
+  TRY(apply_force_flag(world_.disk, options_, member_id(), membership.list(),
+                       std::bind_front(&MemberOf::go_on_alone, this)));
   TRY(record_origin(world_.disk, options_));  // only now: a forced copy has durably dropped its peers
   TRY(load_tokens());
   build_stages();
@@ -177,12 +179,12 @@ Status MemberOf::log_founding(wal::WalBatch batch) {
 
 // --force-new-cluster: this member's word counts alone from here on. What it has is kept, also what was never
 // committed; changes of the membership among that are dropped.
-Status MemberOf::go_on_alone() {
+Status MemberOf::go_on_alone(bool repeated) {
   log_warn(
       "--force-new-cluster: this member now forms a one-member cluster. If a majority of the others is running, they "
       "continue as a separate cluster and the data diverges; keep all data directories until one cluster is chosen",
       {{"member_id", member_id()}, {"members_dropped", applier_->members().size() - 1}});
-  TRY(applier_->leave_alone(member_id()));
+  TRY(applier_->leave_alone(member_id(), repeated ? 0 : std::max(folder_.contents.hard_state.term, kFoundingTerm)));
   wal::WalBatch batch;  // from the first change on: what is written there supersedes all behind it
   for (LogEntry& entry : folder_.contents.entries) {
     if (entry.index <= folder_.store->meta().applied_index) continue;
@@ -376,8 +378,14 @@ void MemberOf::count_received_snapshot(bool succeeded) {
 
 void MemberOf::build_loop() {
   raft::Restored restored = restored_of(folder_, applier_->members());
+  raft::Config config = raft_config(options_, member_id());
+  // Every log that has a later term has the jump as the first such entry, so exactly one jump commits.
+  config.first_command = [this, recovery_term = applier_->recovery_term()](uint64_t last_term) {
+    if (recovery_term == 0 || last_term > recovery_term) return Bytes();
+    return revision_jump(world_.clock.wall(), active_.published().revision).SerializeAsString();
+  };
   loop_.emplace(
-      options_, raft_config(options_, member_id()), std::move(restored),
+      options_, std::move(config), std::move(restored),
       Loop::Parts{
           .clock = world_.clock,
           .random = world_.random,

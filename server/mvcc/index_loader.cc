@@ -18,10 +18,12 @@ constexpr size_t kTablePrefetchRows = 8;
 
 Result<HashRepairs> IndexLoader::load() {
   const int64_t parts = store_.stats().size_in_use_bytes / options_.load_part_bytes + 1;
+  last_revision_ = std::max(last_revision_, store_.meta().compacted);
   const Status loaded = load_range(0, std::numeric_limits<store::RowId>::max(), parts);
   sort_by_key(std::span(entries_));
   index_.finish_load(entries_);  // also after an error: the index frees its entries through the tree
   TRY(loaded);
+  note_revision(store_.meta().revision + 1);
   for (const auto& [id, entry] : unhashed_) {
     if (entry->head().id() == id) repairs_.missing.push_back(id);
   }
@@ -83,6 +85,12 @@ Result<IndexLoader::Part> IndexLoader::read(Part part) const {
   return part;
 }
 
+// After the compacted revision, every write has left rows. So a hole is a skip, and ends with the revision skipped to.
+void IndexLoader::note_revision(int64_t revision) {
+  if (revision - last_revision_ > 2) skipped_.push_back({last_revision_ + 1, revision - 1});
+  last_revision_ = std::max(last_revision_, revision);
+}
+
 void IndexLoader::add(const Part& part) {
   const char* key = part.keys.data();
   for (size_t i = 0; i < part.heads.size(); ++i) {
@@ -90,6 +98,7 @@ void IndexLoader::add(const Part& part) {
     const Head& head = part.heads[i];
     const auto [entry, is_new] = index_.load_row({key, head.key_size}, head.key_hash, head.stamp, head.newest);
     key += head.key_size;
+    note_revision(head.stamp.revision());
     if (is_new) entries_.push_back(entry);
     if (head.newest.lease != 0) saw_leases_ = true;
     if (head.lacks_hash) unhashed_.emplace_back(head.stamp.id(), entry);

@@ -23,6 +23,7 @@ class IndexLoader {
 
   Result<HashRepairs> load();
   bool saw_leases() const { return saw_leases_; }
+  const std::vector<Skipped>& skipped() const { return skipped_; }
 
  private:
   struct Head {
@@ -43,6 +44,7 @@ class IndexLoader {
   Status load_range(store::RowId from, store::RowId to, int64_t parts);
   Result<Part> read(Part part) const;  // any thread
   void add(const Part& part);
+  void note_revision(int64_t revision);
 
   store::Store& store_;
   const Options& options_;
@@ -51,6 +53,8 @@ class IndexLoader {
   std::vector<std::pair<store::RowId, const KeyIndex::Entry*>> unhashed_;
   HashRepairs repairs_;
   bool saw_leases_ = false;
+  std::vector<Skipped> skipped_;
+  int64_t last_revision_ = 1;
 };
 
 }  // namespace mvcc

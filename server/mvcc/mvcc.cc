@@ -24,6 +24,10 @@ class StoredMvcc final : public Mvcc {
     }
     IndexLoader loader(parts_.store, options, parts_.index);
     TRY_ASSIGN(repairs_, loader.load());
+    {
+      MutexLock lock(parts_.mutex);
+      parts_.skipped = loader.skipped();
+    }
     if (!on_key || !loader.saw_leases()) return {};
     parts_.index.each({.from = {}, .to = {}, .single = false, .unbounded = true}, [&](const KeyIndex::Entry& entry) {
       if (entry.alive() && entry.lease() != 0) on_key(entry.key(), entry.lease());

@@ -28,6 +28,13 @@ struct Published {
   uint64_t applied_term = 0;
 };
 
+// The revisions from `first` up to, but not including, `end`, which Writer::skip_to(end) has passed over. A lost
+// cluster may have used them, so clients get the compaction error for them.
+struct Skipped {
+  int64_t first = 0;
+  int64_t end = 0;
+};
+
 class KeyIndex;    // key -> its revisions (mvcc/key_index.h)
 class ValueCache;  // latest values, bounded (mvcc/value_cache.h)
 
@@ -85,6 +92,8 @@ class Reader {
   virtual Result<KeyValuePtr> get(std::string_view key, int64_t revision) = 0;
   // As get() at the latest revision, but never reads the store: also null if the value is not cached.
   virtual KeyValuePtr cached(std::string_view key) = 0;
+  // The first span that ends after `revision`, if any. It begins after the compacted revision.
+  virtual std::optional<Skipped> next_skipped(int64_t /*revision*/) const { return std::nullopt; }
   // History for watchers: rows of revisions from..to (both included) in order, all rows of one revision in one batch;
   // ends early after a batch when `visit` returns false. `wanted` sees each key first; a row it refuses costs no copy.
   // kOutOfRange/kErrorCompacted when `from` is below the compacted revision (as etcd: at it is still fine).
@@ -105,6 +114,9 @@ class Writer {
   virtual int64_t revision() const = 0;            // of the last write, staged ones included
   virtual int64_t writes_in_revision() const = 0;  // staged since begin_revision()
   virtual int64_t staged_bytes() const = 0;        // of all writes of the batch, as event_bytes() counts them
+  // Raises revision() without a write. range() reads a skipped revision as the last one before it, because an
+  // entry must have the same effect in releases that know of no skips.
+  virtual void skip_to(int64_t revision) = 0;
   // A compaction entry of this batch was accepted: reads of the entries after it must see that, whatever the batch is,
   // or members that cut their batches elsewhere would differ. Forgotten by rollback(); publish() brings the same
   // figure.

@@ -28,6 +28,7 @@ struct Parts {
   }
   mutable Mutex mutex;
   Published step GUARDED_BY(mutex);
+  std::vector<Skipped> skipped GUARDED_BY(mutex);  // ascending; one for each recovery
 };
 
 std::unique_ptr<Reader> make_reader(Parts& parts);
@@ -47,6 +48,7 @@ class StagingWriter : public Writer {
   int64_t revision() const override { return writes_ > 0 ? revision_ + 1 : revision_; }
   int64_t writes_in_revision() const override { return writes_; }
   int64_t staged_bytes() const override { return staged_bytes_; }
+  void skip_to(int64_t revision) override;
   void set_compacted(int64_t revision) override;
   int64_t compacted() const override { return compacted_; }
   Status range(const etcdserverpb::RangeRequest& request, ReadBudget& budget,
@@ -70,6 +72,7 @@ class StagingWriter : public Writer {
   store::WriteTxn* txn_ = nullptr;
   int64_t revision_ = 1;  // the last one that is complete
   int64_t compacted_ = -1;
+  std::vector<Skipped> skipped_;  // staged
   bool in_revision_ = false;
   int64_t writes_ = 0;  // in the current revision
   std::vector<Event> events_;

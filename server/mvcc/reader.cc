@@ -9,6 +9,7 @@
 //   published step right after opening the view tells. Both cases end as `stale`, never as a wrong answer.
 // - The view is opened after R was published and so after its commit: it has all rows at or below R that were not
 // compacted.
+#include <algorithm>
 #include <utility>
 
 #include "mvcc/parts.h"
@@ -30,6 +31,7 @@ class StepReader final : public Reader, private Rows {
               etcdserverpb::RangeResponse* response) override;
   Result<KeyValuePtr> get(std::string_view key, int64_t revision) override;
   KeyValuePtr cached(std::string_view key) override;
+  std::optional<Skipped> next_skipped(int64_t revision) const override;
   Status history(int64_t from, int64_t to, const std::function<bool(std::string_view key)>& wanted,
                  const std::function<bool(EventBatch)>& visit) override;
 
@@ -59,6 +61,9 @@ class StepReader final : public Reader, private Rows {
 template <class Attempt>
 Status StepReader::attempt_at(int64_t asked, Attempt&& attempt) {
   const ViewScope scope{view_};
+  if (asked > 0 && asked < at_.revision) {
+    if (const auto span = next_skipped(asked); span && span->first <= asked) return fail(compacted_error());
+  }
   for (int i = 0; i < kStaleRetriesMax; ++i) {
     if (asked > at_.revision) return fail(Code::kOutOfRange, kErrorFutureRevision);
     if (asked > 0 && asked < at_.compacted) return fail(compacted_error());
@@ -95,6 +100,15 @@ Result<KeyValuePtr> StepReader::get(std::string_view key, int64_t revision) {
 KeyValuePtr StepReader::cached(std::string_view key) {
   Found found;
   return parts_.index.find_at(key, at_.revision, &found) && found.id != 0 ? parts_.cache.get(found.id) : nullptr;
+}
+
+std::optional<Skipped> StepReader::next_skipped(int64_t revision) const {
+  MutexLock lock(parts_.mutex);
+  for (Skipped span : parts_.skipped) {
+    span.first = std::max(span.first, at_.compacted + 1);
+    if (span.end > std::max(revision, span.first)) return span;
+  }
+  return std::nullopt;
 }
 
 Status StepReader::open_view() {

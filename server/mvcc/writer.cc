@@ -52,7 +52,9 @@ void StagingWriter::publish(const Published& step) {
     MutexLock lock(parts_.mutex);
     CHECK(step.revision >= parts_.step.revision, step.revision, parts_.step.revision);
     parts_.step = step;
+    parts_.skipped.insert(parts_.skipped.end(), skipped_.begin(), skipped_.end());
   }
+  skipped_.clear();
   // Readers of the former step may still want the replaced rows; they find them in the store.
   parts_.index.accept([&](store::RowId replaced) {
     if (replaced != 0) parts_.cache.erase(replaced);
@@ -73,6 +75,7 @@ void StagingWriter::rollback() {
   in_revision_ = false;
   writes_ = 0;
   events_.clear();
+  skipped_.clear();
   txn_ = nullptr;
 }
 
@@ -92,6 +95,14 @@ EventBatch StagingWriter::end_revision() {
   ++revision_;
   writes_ = 0;
   return {.revision = revision_, .events = std::exchange(events_, {})};
+}
+
+void StagingWriter::skip_to(int64_t revision) {
+  CHECK(txn_ != nullptr);
+  CHECK(!in_revision_);
+  CHECK(revision > revision_ && revision <= kMainMax, revision, revision_);
+  skipped_.push_back({revision_ + 1, revision});
+  revision_ = revision;
 }
 
 void StagingWriter::set_compacted(int64_t revision) {

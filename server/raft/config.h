@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "base/entry.h"
@@ -35,6 +36,9 @@ struct Config {
   // The same while a follower is sent a snapshot and then catches up: it would be for nothing if the log went on
   // without it. Older entries that it needs go to the backlog.
   LogLimits kept_for_catching_up = {.entries_max = 1'000'000, .bytes_max = 256 << 20};
+
+  // Returns the command with which a new leader begins its term, given the term of its last entry. Empty: a no-op.
+  std::function<Bytes(uint64_t last_term)> first_command = [](uint64_t) { return Bytes(); };
 };
 
 // What the log on disk and the store remember.

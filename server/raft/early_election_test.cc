@@ -8,7 +8,7 @@ namespace raft {
 namespace {
 
 constexpr uint64_t kOldLeader = 1;
-constexpr uint32_t kElectionTicks = Config().election_ticks;
+const uint32_t kElectionTicks = Config().election_ticks;
 
 struct LedCluster : TestCluster {
   explicit LedCluster(uint64_t size, const Config& config = small()) : LedCluster(all_voters(size), size, config) {}

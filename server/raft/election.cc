@@ -236,7 +236,7 @@ void Node::become_leader() {
     if (log_.at(index).type == EntryType::kMembership) last_membership_ = index;
   }
   // Entries of earlier terms are committed only along with one of this term (5.4.2).
-  append_own(EntryType::kCommand, std::make_shared<const Bytes>());
+  append_own(EntryType::kCommand, std::make_shared<const Bytes>(config_.first_command(log_.last_term())));
 }
 
 }  // namespace raft

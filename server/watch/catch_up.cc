@@ -2,6 +2,7 @@
 // on the way. At its end a cohort that has everything joins the tip under the hub's mutex, where no publish can come
 // between.
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/check.h"
@@ -19,6 +20,7 @@ struct HubImpl::Slice {
   size_t next_batch = 0;
   std::vector<std::unique_ptr<Cohort>> cohorts;  // by cursor; [0] is the one that is being served
   int64_t position = 0;                          // everything before it was handed out
+  std::optional<mvcc::Skipped> skipped;          // the next span, if the slice is read from history
 };
 
 bool HubImpl::step() {
@@ -82,6 +84,12 @@ Status HubImpl::read(Slice& slice) {
   if (slice.loaded || slice.to < slice.from) return {};
   auto reader = mvcc_.reader();
   CHECK(reader->at().revision >= slice.to, reader->at().revision, slice.to);
+  slice.skipped = reader->next_skipped(slice.from);
+  if (slice.skipped) {
+    // A watcher that starts here knows revisions of a lost cluster. One that starts earlier does not, and crosses.
+    if (slice.skipped->first <= slice.from) return fail(mvcc::compacted_error());
+    slice.to = std::min(slice.to, slice.skipped->first - 1);
+  }
   auto wanted = [this](std::string_view key) {
     bool hit = false;
     MutexLock lock(mutex_);
@@ -168,7 +176,7 @@ void HubImpl::serve_chunk(Slice& slice, Effects& effects) {
     collect(slice.batches[slice.next_batch], &Group::behind, touched);
   }
   hand_out(touched, &Group::behind, cohorts[0].get(), effects);
-  slice.position = cohorts[0]->next = end + 1;
+  slice.position = cohorts[0]->next = slice.skipped && slice.skipped->first == end + 1 ? slice.skipped->end : end + 1;
 }
 
 void HubImpl::join(Slice& slice) {
@@ -195,7 +203,11 @@ void HubImpl::give_up(Slice& slice, const Error& error) {
   {
     MutexLock lock(mutex_);
     Cohort& cohort = *slice.cohorts[0];
-    if (error.code != Code::kOutOfRange || cohort.next >= compacted_) {
+    if (slice.skipped && slice.skipped->first <= cohort.next) {
+      for (size_t i = 0; i < kChunkWatchers && !cohort.watchers.empty(); i++) {
+        end(*cohort.watchers.back(), "", effects, slice.skipped->end);
+      }
+    } else if (error.code != Code::kOutOfRange || cohort.next >= compacted_) {
       log_error("cannot read the history for a watch", {{"revision", cohort.next}, {"error", error.message}});
       while (!cohort.watchers.empty()) end(*cohort.watchers.back(), error.message, effects);
     }

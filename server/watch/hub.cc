@@ -300,10 +300,10 @@ void HubImpl::leave(Watcher& watcher) {
   if (watcher.progress_notify && --watcher.stream->notes.progress_notify == 0) unschedule_progress(*watcher.stream);
 }
 
-void HubImpl::end(Watcher& watcher, const std::string& reason, Effects& effects) {
+void HubImpl::end(Watcher& watcher, const std::string& reason, Effects& effects, int64_t resume_at) {
   leave(watcher);
   // As etcd's for a compacted cursor: no revision in the header, no reason.
-  int64_t compacted = compacted_;
+  int64_t compacted = std::max(compacted_, resume_at);
   auto answer = builder_.answer(0, watcher.shape.id, [&](auto* message) {
     message->set_canceled(true);
     if (reason.empty()) {

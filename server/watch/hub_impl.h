@@ -77,7 +77,8 @@ class HubImpl final : public Hub {
   void resume_blocked(StreamImpl& stream, Effects& effects) REQUIRES(mutex_);
   void leave(Watcher& watcher) REQUIRES(mutex_);  // for good
   // Cancels from our side: the cursor was compacted, or its history cannot be read (`reason`).
-  void end(Watcher& watcher, const std::string& reason, Effects& effects) REQUIRES(mutex_);
+  // Without a reason, as compacted: at the compacted revision, or at `resume_at` if that is later.
+  void end(Watcher& watcher, const std::string& reason, Effects& effects, int64_t resume_at = -1) REQUIRES(mutex_);
   static void put_in(std::vector<Watcher*>& list, Watcher& watcher, uint32_t Watcher::*slot);
   static void take_out(std::vector<Watcher*>& list, Watcher& watcher, uint32_t Watcher::*slot);
 

@@ -208,8 +208,8 @@ def test_snapshot_brings_a_cluster_back(program):
         assert done.returncode == 0, done.stderr
         server.start()
         after = call(server, "/v3/kv/range", everything)
-        assert after["kvs"] == before["kvs"] and after["header"]["revision"] == before["header"]["revision"]
-        old = {"key": b64("k001"), "revision": str(int(after["header"]["revision"]) - 150)}
+        assert after["kvs"] == before["kvs"] and int(after["header"]["revision"]) > int(before["header"]["revision"]) + 1
+        old = {"key": b64("k001"), "revision": str(int(before["header"]["revision"]) - 150)}
         assert unb64(call(server, "/v3/kv/range", old)["kvs"][0]["value"]).startswith("101"), "its history, too"
         left = call(server, "/v3/lease/timetolive", {"ID": mine, "keys": True})
         assert int(left["TTL"]) > 500 and left["keys"] == [b64("leased")]

@@ -14,6 +14,7 @@ from golden_member import GoldenMember
 from server import b64
 
 ORIGIN = Path(__file__).parent / "origin-1/ORIGIN"
+JUMP = Path(__file__).parent / "revision-jump-1"
 HASHES_UPDATED = "updated the stored hashes of large values"
 
 
@@ -51,7 +52,8 @@ def check(program, golden, kind, root):
     expected = json.loads((golden / ("cluster.json" if kind == "cluster" else "single.json")).read_text())
     members = [GoldenMember(program, root, number) for number in range(len(expected["membership"]["members"]))]
     if kind == "snapshot":
-        subprocess.run([program, "snapshot", "restore", root / "snapshot", *members[0].identity_flags()], check=True)
+        subprocess.run([program, "snapshot", "restore", root / "snapshot", "--bump-revision=0", *members[0].identity_flags()],
+                       check=True)
     with running(members, "auth" in expected):
         for member in members:
             assert_equal(member.call("once/status").get("enabled", False), "repeats" in expected or kind == "snapshot")
@@ -86,7 +88,23 @@ def check(program, golden, kind, root):
     assert_equal(members[0].log().count(HASHES_UPDATED), int(lacks_hashes))
 
 
+def check_revision_jump(program, root):
+    with tarfile.open(JUMP / "members.tar.xz") as tar:
+        tar.extractall(root)
+    revisions = {}
+    for state in ("pending", "logged"):
+        member = GoldenMember(program, root / state, 0)
+        with running([member], False):
+            found = member.call("kv/range", **EVERYTHING)
+        assert_equal([(kv["key"], kv["mod_revision"]) for kv in found["kvs"]], [(b64("saved"), "2")])
+        revisions[state] = int(found["header"]["revision"])
+    assert_equal(revisions["logged"], int((JUMP / "logged-revision").read_text()))
+    assert revisions["pending"] > 10**9, revisions
+
+
 def main():
+    with tempfile.TemporaryDirectory(prefix="conclave-golden-") as root:
+        check_revision_jump(sys.argv[1], Path(root))
     formats = sorted(Path(__file__).parent.glob("format-*"))
     assert formats, "no golden data found"
     for golden in formats:

@@ -133,7 +133,7 @@ class Extremes(SecuredTest):
         self.server.kill()
         self.start()
         self.assertEqual(self.state(), expected, "after a restart")
-        self.restore()
+        self.restore("--bump-revision=0")
         self.assertEqual(self.state(), expected, "after a restore")
 
     def prepare(self, name, request, rng, client):

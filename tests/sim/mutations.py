@@ -58,6 +58,7 @@ SUITES = {
     "exports": ("sim_scenario_tests", "SnapshotExport.*", None),
     "cuts": ("sim_scenario_tests", "CutPoints.OfASnapshotInstall", None),
     "quorum": ("sim_scenario_tests", "Quorum.*", None),
+    "jump": ("sim_scenario_tests", "*RevisionJump.*", None),
     "once": ("sim_scenario_tests", "ExactlyOnce.*", None),
     "sdk": ("sim_sdk_test", "Sdk.Keeps*", one_seed),
     "sdk_fallback": ("sim_sdk_test", "Sdk.Keeps*", one_seed),

@@ -345,6 +345,13 @@ TABLE = [
         ("server/member/data/forced_start.cc", "if (!enabled_in_store && std::ranges::none_of(",
          "if (!enabled_in_store || std::ranges::none_of("),
     ]),
+    # --- The revision jump
+    Mutation("no_revision_jump", "a recovered cluster uses the lost revisions again", ("jump",), [
+        ("server/member/member.cc", "recovery_term == 0 || last_term > recovery_term", "recovery_term == 0 || last_term > 0"),
+    ]),
+    Mutation("every_leader_jumps", "each election after a recovery makes another jump", ("jump",), [
+        ("server/member/member.cc", "recovery_term == 0 || last_term > recovery_term", "recovery_term == 0 || last_term == 0"),
+    ]),
     # --- Watches and compaction
     Mutation("watch_joins_one_off", "a watch that caught up joins the tip one revision late", MEMBER, [
         ("server/watch/catch_up.cc", "        to_tip(watcher, cohort.next);", "        to_tip(watcher, cohort.next + 1);"),

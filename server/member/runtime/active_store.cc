@@ -17,6 +17,7 @@ class PinnedReader final : public mvcc::Reader {
   }
   Result<mvcc::KeyValuePtr> get(std::string_view key, int64_t revision) override { return reader_->get(key, revision); }
   mvcc::KeyValuePtr cached(std::string_view key) override { return reader_->cached(key); }
+  std::optional<mvcc::Skipped> next_skipped(int64_t revision) const override { return reader_->next_skipped(revision); }
   Status history(int64_t from, int64_t to, const std::function<bool(std::string_view key)>& wanted,
                  const std::function<bool(mvcc::EventBatch)>& visit) override {
     return reader_->history(from, to, wanted, visit);

@@ -76,7 +76,7 @@ Result<Bytes> describe_restored_state(const snapshot::Manifest& from, store::Sto
 
 // Its state as that of a cluster that begins now. Durable when it returns; what the log has to hear of that.
 Result<std::optional<store::Mark>> begin_anew(store::Store& store, const std::vector<apply::Member>& members,
-                                              int64_t bump_revision, int64_t* revision) {
+                                              const Restoring& what, int64_t* revision) {
   store::Meta meta;
   {
     TRY_ASSIGN(const auto txn, store.read());
@@ -85,10 +85,12 @@ Result<std::optional<store::Mark>> begin_anew(store::Store& store, const std::ve
   apply::Members all;
   for (const apply::Member& member : members) TRY(all.add(member));
   all.begin_with_once_support();
+  if (what.jumps()) all.set_recovery_term(kFoundingTerm);
   meta.applied_index = kFoundingIndex;
   meta.applied_term = kFoundingTerm;
   meta.membership = all.serialize();
   meta.alarms.clear();
+  const int64_t bump_revision = what.bump_revision.value_or(0);
   if (bump_revision > 0 && bump_revision >= mvcc::kMainMax - meta.revision) {
     return ::fail(Code::kInvalidArgument,
                   "--bump-revision: the revision must stay below " + std::to_string(mvcc::kMainMax));
@@ -137,8 +139,9 @@ Result<RestoredFolder> fill_directory(World& world, const Options& inner, const 
   DataFolder folder;
   TRY(write_folder_id(disk, inner.data_dir, world.random.next() | 1));
   TRY_ASSIGN(folder.store, store::Store::open(disk, store_options(inner, kFirst), std::nullopt));
-  TRY_ASSIGN(const auto mark, begin_anew(*folder.store, founding.members, what.bump_revision, &restored.revision));
+  TRY_ASSIGN(const auto mark, begin_anew(*folder.store, founding.members, what, &restored.revision));
   TRY_ASSIGN(Bytes state, describe_restored_state(manifest, *folder.store));
+  if (what.jumps()) state += "jump";  // keeps out members that would lead without the jump, or cannot apply it
   restored.cluster_id = restored_cluster_id(founding.identity.cluster_id, std::move(state));
   folder.contents.identity = {restored.cluster_id, restored.member_id};
   // Before the log exists, so that a repeated restore can recognize it in --wal-dir.

@@ -53,6 +53,22 @@ def majority_survives_force_new_cluster(program):
         assert "kvs" not in forced.read("x")
 
 
+def tokens_rise_after_force_new_cluster(program):
+    with Cluster(program) as cluster:
+        def take_token(member):
+            return int(eventually(lambda: member.put("lock", "held"), 15, "a put")["header"]["revision"])
+
+        survivor, other = cluster.followers()
+        survivor.kill()
+        lost_token = max(take_token(other) for _ in range(8))
+        for member in cluster:
+            member.kill()
+        survivor.flags.append("--force-new-cluster")
+        survivor.start()
+        token = take_token(survivor)
+        assert token > lost_token, f"token {token} after {lost_token}"
+
+
 def forgotten_force_flag_splits_nothing(program):
     with Cluster(program, 2) as cluster:
         forced, lost = cluster
@@ -92,7 +108,8 @@ def repeated_peer_url_is_refused(program):
 
 def main():
     cases = {case.__name__: case for case in (txn_without_ranges_is_not_stale, added_member_restores_quorum,
-                                              majority_survives_force_new_cluster, forgotten_force_flag_splits_nothing,
+                                              majority_survives_force_new_cluster, tokens_rise_after_force_new_cluster,
+                                              forgotten_force_flag_splits_nothing,
                                               repeated_peer_url_is_refused)}
     for name in sys.argv[2:] or cases:
         cases[name](sys.argv[1])

@@ -1,4 +1,4 @@
-"""restore_test.py PROGRAM: snapshot restore into directories that cannot be replaced."""
+"""restore_test.py PROGRAM: snapshot restore into directories that cannot be replaced, and the fencing tokens after it."""
 import os
 import shutil
 import subprocess
@@ -21,8 +21,12 @@ class Restore(unittest.TestCase):
         self.server.start()
         self.server.post("/v3/kv/put", {"key": b64("k"), "value": b64("saved")}, timeout=30)
         save(self.server, self.backup)
+        self.lost_token = max(self.take_token() for _ in range(8))
         self.server.kill()
         shutil.rmtree(self.data)
+
+    def take_token(self):
+        return int(self.server.post("/v3/kv/put", {"key": b64("lock")}, timeout=30)[1]["header"]["revision"])
 
     def restore(self, *flags, user=None):
         """Restores, checks the content through a server, and returns what the command wrote to stderr."""
@@ -59,11 +63,23 @@ class Restore(unittest.TestCase):
         self.assertTrue(self.data.is_symlink())
         self.assertTrue((self.parent / "disk" / "CURRENT").exists())
 
-    def test_a_warning_without_a_bump(self):
-        self.assertIn("revisions go back to 2.", self.restore())
+    def test_tokens_rise_without_a_flag(self):
+        messages = self.restore()
+        self.assertGreater(self.take_token(), self.lost_token)
+        self.assertNotIn("warning", messages)
 
-    def test_no_warning_with_a_bump(self):
-        self.assertNotIn("revisions go back", self.restore("--bump-revision=1000", "--mark-compacted"))
+    def test_a_bump_of_zero_is_exact_and_warns(self):
+        self.assertIn("warning: the cluster continues at revision 2.", self.restore("--bump-revision=0"))
+        self.assertEqual(self.take_token(), 3)
+
+    def test_members_that_do_not_jump_form_another_cluster(self):
+        cluster_ids = set()
+        for flags in ([], ["--bump-revision=0"]):
+            self.restore(*flags)
+            cluster_ids.add(self.server.post("/v3/maintenance/status", {})[1]["header"]["cluster_id"])
+            self.server.kill()
+            shutil.rmtree(self.data)
+        self.assertEqual(len(cluster_ids), 2)
 
 
 if __name__ == "__main__":

@@ -214,7 +214,8 @@ TEST(ExactlyOnce, AForcedStartAppliesTheLoggedWritesAndThenEndsTheIdentities) {
     }
     EXPECT_EQ(scenario.look(0, "k1") + scenario.look(0, "k2") + scenario.look(0, "k3"), "vv");
     EXPECT_EQ(scenario.member(0).once_status().clients(), 0);
-    EXPECT_EQ(once_result(scenario, 0, numbered_put(registered_client(scenario, 0), 1)), applied(3));
+    constexpr int kJump = 1'000'000'000;  // the simulated date is too early for a floor
+    EXPECT_EQ(once_result(scenario, 0, numbered_put(registered_client(scenario, 0), 1)), applied(kJump + 3));
   }
 }
 
