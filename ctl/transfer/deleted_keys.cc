@@ -81,9 +81,17 @@ class DeletedKeys {
   }
 
  private:
+  // After a readable revision, only one that a restore has skipped is reported as compacted. It has no events.
+  bool is_skipped(std::int64_t revision) const {
+    const auto page = conclave::RangePager(client_, range_at(range_, revision, true)).next({.limit = 1});
+    return !page && page.error().code == conclave::Code::kOutOfRange;
+  }
+
   void remember(const conclave::WatchBatch& batch) {
     if (batch.gap) {
-      probe_range(client_, range_, number(batch.gap->after));
+      const bool skipped = is_skipped(number(batch.gap->after) + 1);
+      probe_range(client_, range_, number(batch.gap->after));  // second, in case a compaction comes in between
+      if (skipped) return;
       throw Failure(Exit::kError, batch.gap->reason + "; restore longer prefixes one at a time");
     }
     const Deletion deletion = summarize_deletion(batch);

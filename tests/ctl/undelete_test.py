@@ -87,6 +87,22 @@ class Procedure(unittest.TestCase):
         ctl("undelete", "app/", "--rev", mistake)
         self.assertEqual(stored(ctl, "app/"), data)
 
+    def test_the_last_write_before_a_forced_start(self):
+        cluster = self.enterContext(Cluster(SERVER, 1))
+        (member,) = cluster
+        ctl = Ctl(cluster)
+        data = fill(ctl, {"app/a": "v", "app/b": "v"})
+        mistake = delete(ctl, "app/", "--prefix")
+        member.kill()
+        member.flags = ["--force-new-cluster"]
+        member.start()
+        fill(ctl, {"app/b": "new"})
+        later = delete(ctl, "app/b")
+        self.assertGreater(later, 10**9)
+        self.assertEqual([int(row[0]) for row in listed(ctl, "app/")], [mistake, later])
+        self.assertEqual(ctl("undelete", "app/", "--rev", mistake), "Restored 1 keys; deleted again: 1\n")
+        self.assertEqual(stored(ctl, "app/"), {"app/a": data["app/a"]})
+
     def test_everything_with_config_releases_and_a_backup_record(self):
         ctl = Ctl(self.enterContext(Cluster(SERVER, 1, flags=QUICK_PROGRESS)))
         for value in "12":
