@@ -1,5 +1,7 @@
 """The image's recovery scripts on real members, without Docker. `conclave` and `conclavectl` must be in PATH."""
+import json
 import os
+import re
 import shutil
 import subprocess
 import unittest
@@ -30,6 +32,7 @@ class Scripts(unittest.TestCase):
             "ETCD_INITIAL_CLUSTER": self.cluster.initial(), "ETCD_INITIAL_CLUSTER_TOKEN": self.cluster.token,
             "ETCD_LISTEN_CLIENT_URLS": url, "ETCD_ADVERTISE_CLIENT_URLS": url}
         self.shell("conclavectl put key saved && conclavectl backup run && conclavectl put key later")
+        self.token = self.take_token()
         self.backup = self.shell("conclave-compose-recover list").split(",")[0]
 
     def shell(self, command, error=None):
@@ -47,9 +50,21 @@ class Scripts(unittest.TestCase):
         for member in self.cluster:
             member.kill()
 
+    def take_token(self):
+        return int(json.loads(self.shell("conclavectl put lock held -w json"))["header"]["revision"])
+
     def start_and_expect(self, value):
         self.cluster.start()
         self.assertEqual(self.shell("conclavectl get key"), f"key\n{value}\n")
+        earlier, self.token = self.token, self.take_token()
+        self.assertGreater(self.token, earlier)
+
+    def test_tokens_rise_when_one_file_is_restored_twice(self):
+        for _ in range(2):
+            self.stop()
+            self.recover("set-aside")
+            self.recover(f"restore {self.backup}")
+            self.start_and_expect("saved")
 
     def test_a_restore_replaces_no_data_and_can_be_undone(self):
         self.recover("set-aside", "m0 is running")
@@ -83,10 +98,14 @@ class Scripts(unittest.TestCase):
         restore = f"conclave-restore {self.backup} --name m0 --initial-advertise-peer-urls {self.first.peer_url}"
         self.shell("conclave-restore ''", "usage")
         self.shell(restore, "the data directory is unknown")
-        self.shell(f"CONCLAVE_RESTORE_BUMP=0 {restore} --data-dir new", "must be a positive integer")
+        self.shell(f"CONCLAVE_RESTORE_BUMP=-1 {restore} --data-dir new", "must be a non-negative integer")
+        saved = int(re.search(r"-r(\d+)-", self.backup)[1])
+        for bump in (0, 50):
+            output = self.shell(f"CONCLAVE_RESTORE_BUMP={bump} {restore} --data-dir bumped{bump} 2>&1")
+            self.assertIn(f"continues at revision {saved + bump}.", output)
         self.shell(f"mkdir -p other/notes && {restore} --data-dir other", "not empty")
-        self.assertIn("revision 100000000", self.shell(f"ETCD_DATA_DIR=m0 {restore} --data-dir new"))
-        self.assertIn("revision 100000000", self.shell(f"touch new/RESTORING && {restore} --data-dir=new"))
+        self.assertIn(f"revision {saved},", self.shell(f"ETCD_DATA_DIR=m0 {restore} --data-dir new"))
+        self.assertIn(f"revision {saved},", self.shell(f"touch new/RESTORING && {restore} --data-dir=new"))
         self.stop()
         self.shell(f"touch m0/RESTORING && {restore} --data-dir m0", "already holds a member's Raft log")
         shutil.rmtree(self.environment["CONCLAVE_BACKUP_LOCATION"])

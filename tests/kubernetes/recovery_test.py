@@ -16,7 +16,7 @@ from release import BACKUP_CLAIM, CHART, FAST, PASSWORD, ROOT_USER, WAIT, main
 from s3_servers import Minio, Seaweed
 
 PODS = ("conclave-0", "conclave-1", "conclave-2")
-BUMP = 1_000_000_000
+JUMP_MIN = 1_000_000_000
 
 
 def steps(heading):
@@ -69,7 +69,7 @@ class Recovery(ProcedureTest):
         self.settle()
         self.assertEqual(self.contents(), expected)
         self.assertEqual(sorted(self.members()), list(PODS))
-        self.assertGreater(int(json.loads(self.ctl("put after restore -w json"))["header"]["revision"]), BUMP)
+        self.assertGreater(int(json.loads(self.ctl("put after restore -w json"))["header"]["revision"]), JUMP_MIN)
 
     def restore_each(self, *commands):
         output = "".join(self.sh(command.replace("POD", pod)) for pod in PODS for command in commands)
@@ -185,8 +185,8 @@ class Recovery(ProcedureTest):
         export, download = steps("Continue from one survivor")
         self.refused(export.replace("POD", PODS[1]), "conclave-1 has no data")
         before = self.files(PODS[0])
-        for command in (export, download):
-            self.sh(command.replace("POD", PODS[0]))
+        self.assertIn("RAFT INDEX", self.sh(export.replace("POD", PODS[0])))
+        self.sh(download.replace("POD", PODS[0]))
         self.refused(export.replace("POD", PODS[0]), "already exists")
         self.assertEqual(self.files(PODS[0]), before)
         self.restore_each(*steps("Restore a file"))
