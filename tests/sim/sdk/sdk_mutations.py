@@ -116,8 +116,11 @@ TABLE = [
     Mutation("gap_after_stream_switch", "a compaction during a change of streams repeats events", SDK, [
         (SRC + "watch/watch_core.cc", "    if (next_ > revision) return leave_streams(after);\n", ""),
     ]),
+    Mutation("write_overtakes_watch", "a new watch misses a write of its own client", SDK, [
+        (SRC + "watch/watch.cc", "if (!has_start) WatchReader", "if (has_start) WatchReader"),
+    ]),
     Mutation("events_before_reset", "a watch delivers events of a restored history before its gap", SCENARIOS, [
-        (SRC + "watch/watch_core.cc", "  on_reset(core_->history().last_reset());\n", ""),
+        (SRC + "watch/watch_core.cc", "notification.\n  on_reset(core_->history().last_reset());\n", "notification.\n"),
     ]),
     Mutation("large_message_ends_stream", "a message above the size limit ends unrelated watches", SDK, [
         (SRC + "watch/stream_reader.cc",

@@ -43,7 +43,7 @@ constexpr std::array kRareSituations{
     "overdue keepalive had a member to reach", "fault: member never heals",
     "destructor waits for a health check", "failed health check published", "health check beside an overdue one",
     "overdue health check published", "cached layers checked", "canary of layers/common/", "canary of layers/own/",
-    "last good layers after a canary", "layers rejected"};
+    "last good layers after a canary", "layers rejected", "write after opening a watch"};
 // clang-format on
 
 void expect_covered(const Coverage& coverage, std::span<const char* const> situations) {

@@ -14,7 +14,7 @@ typedef struct conclave_watch_options {
   size_t struct_size;
   conclave_str key;
   conclave_str range_end;  // as in conclave_range_options
-  int64_t from;            // the first revision wanted; 0: what happens after the watch is ready
+  int64_t from;            // the first revision wanted; 0: from now on, see conclave_watch_open
   int32_t prefix;          // this one and the following: not 0 means yes
   int32_t prev_kv;
   int32_t no_puts;
@@ -28,9 +28,10 @@ typedef struct conclave_watch_options {
   { sizeof(conclave_watch_options), {NULL, 0}, {NULL, 0}, 0, 0, 0, 0, 0, 0, 0 }
 
 // Returns at once; the watch starts as soon as a member answers and lives until it is closed or freed.
+// Without `from`, it sees every write that `client` starts after this call, and all others once it is ready.
 CONCLAVE_API conclave_code conclave_watch_open(conclave_client* client, const conclave_watch_options* options,
                                                conclave_watch** watch, conclave_error* error);
-// Waits until a member has accepted the watch: what happens from then on is seen.
+// Waits until a member has accepted the watch: from then on it sees the writes of every client.
 CONCLAVE_API conclave_code conclave_watch_wait_ready(conclave_watch* watch, int64_t timeout_ms, conclave_error* error);
 
 typedef int32_t conclave_event_type;

@@ -53,7 +53,7 @@ struct WatchOptions {
   std::string key = {};
   PrefixFlag prefix = false;
   std::string range_end = {};  // as in RangeOptions
-  Revision from{};             // the first revision wanted; zero: what happens after the watch is ready
+  Revision from{};             // the first revision wanted; zero: from now on, see Watch::open
   bool prev_kv = false;
   bool puts = true;  // false: leave out puts
   bool deletes = true;
@@ -65,12 +65,13 @@ struct WatchOptions {
 class [[nodiscard]] Watch {
  public:
   // Returns at once; the watch starts as soon as a member answers and lives until it is closed or destroyed.
+  // Without `from`, it sees every write that `client` starts after this call, and all others once it is ready.
   static Result<Watch> open(const Client& client, WatchOptions options);
   Watch(Watch&&) noexcept;
   Watch& operator=(Watch&&) noexcept;
   ~Watch();
 
-  // Waits until a member has accepted the watch: what happens from then on is seen.
+  // Waits until a member has accepted the watch: from then on it sees the writes of every client.
   Status wait_ready(CallOptions call = {}) const;
 
   // The next revision with events, or the next gap. Without a timeout it waits for ever. Errors end the wait, not the
@@ -106,6 +107,7 @@ using WatchHandler = std::function<void(const WatchBatch&)>;
 
 // The pushed form: `handler` runs on a callback thread, one batch at a time and in order, until the subscription is
 // destroyed. A slow handler slows its own subscription only. `on_end` tells when the server refuses the watch for good.
+// It begins as a watch does; see Watch::open.
 class [[nodiscard]] Subscription {
  public:
   Subscription(Subscription&&) noexcept;

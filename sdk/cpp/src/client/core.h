@@ -27,6 +27,7 @@
 #include "client/metrics.h"
 #include "client/pending_releases.h"
 #include "client/throttle.h"
+#include "client/watch_starts.h"
 #include "codec/key_space.h"
 #include "conclave/call.h"
 #include "conclave/client.h"
@@ -104,6 +105,7 @@ class Core : public std::enable_shared_from_this<Core> {
   LeaderSearch& leader_search() { return leader_search_; }
   History& history() { return history_; }
   Identity& identity() { return identity_; }
+  WatchStarts& watch_starts() { return watch_starts_; }
   Denials& denials() { return denials_; }
   PendingReleases& releases() { return releases_; }
   LocalQueue& turns() { return turns_; }  // see take_turn()
@@ -196,6 +198,7 @@ class Core : public std::enable_shared_from_this<Core> {
   LeaderSearch leader_search_{*this};
   History history_{*this};
   Identity identity_;
+  WatchStarts watch_starts_;
   WatchHubSlot watches_;
   Throttle lists_{*this};
   PendingReleases releases_{*this};

@@ -44,6 +44,15 @@ void Follower::start() {
   run(deferred);
 }
 
+void Follower::start_after(Revision revision, std::uint64_t epoch) {
+  const MutexGuard lock(mutex_);
+  const MutexGuard status(status_mutex_);
+  if (in_past_ || first_epoch_) return;
+  in_past_ = true;
+  epoch_ = epoch;
+  std::ranges::fill(reported_, revision);
+}
+
 void Follower::end() {
   Deferred deferred;
   std::shared_ptr<PendingCall> call;
@@ -162,28 +171,35 @@ Result<Request> Follower::list_request() const {
 void Follower::send_list(Throttle::Pass pass) {
   const std::uint64_t epoch = core_->history().epoch();
   Result<Request> request;
+  bool of_past = false;
   {
     const MutexGuard lock(mutex_);
     if (phase_ == Phase::kEnded) return;
     if (std::exchange(listing_.epoch, epoch) != epoch) listing_.ranges.clear();
     if (listing_.ranges.empty()) phase_ = Phase::kListing;  // this request also serves the refresh() calls so far
     request = list_request();
+    of_past = in_past_;
   }
-  const auto call = core_->start(std::move(request), core_->refresh_policy(),
-                                 [weak = weak_from_this(), epoch, pass = std::move(pass)](Result<Reply> reply) {
-                                   if (const auto self = weak.lock()) self->on_response(epoch, std::move(reply));
-                                 });
+  const auto call =
+      core_->start(std::move(request), core_->refresh_policy(),
+                   [weak = weak_from_this(), epoch, of_past, pass = std::move(pass)](Result<Reply> reply) {
+                     if (const auto self = weak.lock()) self->on_response(epoch, of_past, std::move(reply));
+                   });
   const MutexGuard lock(mutex_);
   call_ = call;
 }
 
-void Follower::on_response(std::uint64_t epoch, Result<Reply> reply) {
+void Follower::on_response(std::uint64_t epoch, bool of_past, Result<Reply> reply) {
   Deferred deferred;
   {
     const MutexGuard lock(mutex_);
     if (phase_ == Phase::kEnded || core_->closed()) return;
-    const Result<bool> complete = add_response(std::move(reply));
-    if (!complete) {
+    if (of_past != in_past_) {  // start_after() came after the request
+      deferred.list = true;
+    } else if (in_past_ && epoch != epoch_) {  // the revision is of a replaced history; the watch reports the gap
+      in_past_ = false;
+      watch(deferred);
+    } else if (const Result<bool> complete = add_response(std::move(reply)); !complete) {
       on_list_failed(deferred, complete.error());
     } else if (!*complete || core_->history().epoch() != epoch) {  // the response may be from the replaced history
       deferred.list = true;

@@ -61,6 +61,8 @@ class Follower : public std::enable_shared_from_this<Follower> {
   Follower(std::shared_ptr<Core> core, Options options, Hooks hooks);
 
   void start() CONCLAVE_EXCLUDES(mutex_);
+  // With Past::kListKeys and without `from`: continues as if `from` followed `revision`, unless it has listed the keys.
+  void start_after(Revision revision, std::uint64_t epoch) CONCLAVE_EXCLUDES(mutex_);
   void end() CONCLAVE_EXCLUDES(mutex_);      // no hook runs or starts afterwards
   void refresh() CONCLAVE_EXCLUDES(mutex_);  // causes a listing that is read after this call
   void resume() CONCLAVE_EXCLUDES(mutex_);
@@ -91,7 +93,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
 
   void send_list(Throttle::Pass pass) CONCLAVE_EXCLUDES(mutex_);
   Result<Request> list_request() const CONCLAVE_REQUIRES(mutex_);
-  void on_response(std::uint64_t epoch, Result<Reply> reply) CONCLAVE_EXCLUDES(mutex_);
+  void on_response(std::uint64_t epoch, bool of_past, Result<Reply> reply) CONCLAVE_EXCLUDES(mutex_);
   Result<bool> add_response(Result<Reply> reply) CONCLAVE_REQUIRES(mutex_);  // true once the listing is complete
   void on_list_failed(Deferred& deferred, const Error& error) CONCLAVE_REQUIRES(mutex_);
   void publish(Deferred& deferred) CONCLAVE_REQUIRES(mutex_);

@@ -89,6 +89,8 @@ class RelistingWatch final : public WatchReader, public std::enable_shared_from_
   }
 
  private:
+  void start_after(Revision revision, std::uint64_t epoch) override { follower_->start_after(revision, epoch); }
+
   // Runs after every change of the follower's watch.
   bool has_room() CONCLAVE_EXCLUDES(mutex_) {
     const auto watch = follower_->first_watch();

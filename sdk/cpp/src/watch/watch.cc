@@ -24,8 +24,11 @@ Result<std::shared_ptr<WatchReader>> make_watch(const std::shared_ptr<Core>& cor
   if (options.relist && !(options.puts && options.deletes))
     return fail(Code::kInvalidArgument, "relist: needs puts and deletes");
   if (auto body = encode_watch(options, options.from, core->keys()); !body) return fail(std::move(body.error()));
-  if (options.relist) return make_relisting_watch(core, std::move(options));
-  return std::shared_ptr<WatchReader>(std::make_shared<WatchCore>(core, std::move(options)));
+  const bool has_start = options.from != Revision{};
+  std::shared_ptr<WatchReader> watch = options.relist ? make_relisting_watch(core, std::move(options))
+                                                      : std::make_shared<WatchCore>(core, std::move(options));
+  if (!has_start) WatchReader::precede_writes(watch);
+  return watch;
 }
 
 struct OwnedWatch {

@@ -42,6 +42,16 @@ void WatchCore::start() {
   change([](After& after) { after.wish = true; });
 }
 
+void WatchCore::start_after(Revision revision, std::uint64_t epoch) {
+  {
+    std::scoped_lock lock(mutex_);
+    if (next_ != 0) return;
+    epoch_ = epoch;
+    begin_at(number(revision) + 1);
+  }
+  on_reset(core_->history().last_reset());
+}
+
 void WatchCore::end(Error why) {
   change([&](After& after) { stop(after, std::move(why)); });
 }
@@ -85,6 +95,7 @@ bool WatchCore::was_resumed() const {
 std::string WatchCore::create_request(std::uint64_t stream) {
   std::scoped_lock lock(mutex_);
   asked_ = stream;
+  asked_without_start_ = next_ == 0;
   resumed_ = std::exchange(requested_, true);
   interruptions_.begin(BootClock::now());
   return encode_watch(options_, Revision{next_}, core_->keys(), fragments_)->dump();  // open() has checked the encoding
@@ -96,6 +107,8 @@ void WatchCore::on_created(std::uint64_t stream, std::int64_t revision) {
   core_->history().readable(options_.key, true);
   change([&](After& after) {
     if (end_ || stream != asked_) return;
+    // start_after() came after the request, and the member's stream begins too late.
+    if (asked_without_start_ && next_ != 0 && next_ <= revision) return leave_streams(after);
     stream_ = std::exchange(asked_, 0);
     if (next_ == 0) begin_at(revision + 1);
     switched_at_ = next_;

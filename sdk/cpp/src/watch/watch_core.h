@@ -88,6 +88,7 @@ class WatchCore final : public WatchReader, public ResetListener, public std::en
     if (after.notify) notify();
   }
   void update_hub();
+  void start_after(Revision revision, std::uint64_t epoch) override;
 
   // With the mutex held:
   void stop(After& after, Error why);
@@ -111,7 +112,8 @@ class WatchCore final : public WatchReader, public ResetListener, public std::en
   std::int64_t switched_at_ = 0;  // next_ when stream_ took over
   // Set after an oversized message, and not before: etcd needs quadratic time to split many small events.
   bool fragments_ = false;
-  WatchBatch unfinished_;  // the last revision of a fragment, which the next fragment may continue
+  WatchBatch unfinished_;             // the last revision of a fragment, which the next fragment may continue
+  bool asked_without_start_ = false;  // the last request left the first revision to the member
   bool requested_ = false;
   bool resumed_ = false;
   bool ready_ = false;

@@ -6,12 +6,20 @@
 
 namespace conclave::inline v1::internal {
 
+void WatchReader::precede_writes(const std::shared_ptr<WatchReader>& watch) {
+  watch->start_number_ =
+      watch->core_->watch_starts().add([weak = std::weak_ptr(watch)](Revision revision, std::uint64_t epoch) {
+        if (const auto self = weak.lock()) self->start_after(revision, epoch);
+      });
+}
+
 void WatchReader::set_listener(std::function<void()> listener) {
   const MutexGuard lock(listener_mutex_);
   listener_.swap(listener);
 }
 
 void WatchReader::notify() {
+  if (const std::uint64_t number = start_number_.exchange(0); number != 0) core_->watch_starts().remove(number);
   changed_.notify();
   std::function<void()> listener;
   {

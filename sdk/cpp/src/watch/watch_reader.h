@@ -1,7 +1,9 @@
 // The reading side of a watch: a queue of batches, and the waits for it.
 #pragma once
 
+#include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -22,6 +24,9 @@ class WatchReader {
   virtual ~WatchReader() = default;
   WatchReader(const WatchReader&) = delete;
   WatchReader& operator=(const WatchReader&) = delete;
+
+  // For a watch without a start revision, before start(): makes it see all writes that the client begins from now on.
+  static void precede_writes(const std::shared_ptr<WatchReader>& watch);
 
   virtual void start() = 0;
   virtual void end(Error why) = 0;  // only the first call has an effect
@@ -45,13 +50,15 @@ class WatchReader {
   Core& core() const { return *core_; }
 
  protected:
-  void notify() CONCLAVE_EXCLUDES(listener_mutex_);
+  virtual void start_after(Revision revision, std::uint64_t epoch) = 0;  // see WatchStarts::StartAfter
+  void notify() CONCLAVE_EXCLUDES(listener_mutex_);  // only once the watch knows its first revision, or has ended
 
   const std::shared_ptr<Core> core_;
 
  private:
   Error explain(Error interruption) const;
 
+  std::atomic<std::uint64_t> start_number_{0};  // in WatchStarts, or zero
   Condition changed_;
   AnnotatedMutex listener_mutex_;
   std::function<void()> listener_ CONCLAVE_GUARDED_BY(listener_mutex_);

@@ -33,10 +33,13 @@ WatchCheck::WatchCheck(Simulation& sim, std::string name, conclave::WatchOptions
   for (std::size_t index = 0; index < kHistoriesMax; ++index) positions_[index] = number(options_.from) - 1;
 }
 
-void WatchCheck::on_ready() {
+void WatchCheck::on_ready(const std::optional<Position>& own_write) {
   const auto& histories = sim_.members->histories();
   for (std::size_t index = 0; index < kHistoriesMax; ++index)
     positions_[index] = index < histories.size() ? std::optional(histories[index].revision()) : std::nullopt;
+  if (!own_write) return;
+  positions_[own_write->history] = own_write->revision - 1;
+  sim_.journal.count("write after opening a watch");
 }
 
 std::vector<const Change*> WatchCheck::events_at(const History& history, std::int64_t revision) const {

@@ -15,7 +15,8 @@ class WatchCheck {
   WatchCheck(Simulation& sim, std::string name, conclave::WatchOptions options);
 
   const conclave::WatchOptions& options() const { return options_; }
-  void on_ready();  // for a watch without a start revision, before its first batch is taken
+  // For a watch without a start revision, before its first batch is taken. It must also deliver `own_write`.
+  void on_ready(const std::optional<Position>& own_write);
   void on_batch(const conclave::WatchBatch& batch);
   bool caught_up() const;  // it has delivered all events of the current history
 

@@ -77,13 +77,23 @@ class WatchWorkload final : public Workload {
 
   Task read(App& app, WatchCheck& check, Time until) {
     Watch watch = Watch::open(app.client(), check.options()).or_throw();
+    std::optional<Position> own_write;
+    if (check.options().from == conclave::Revision{} && sim_.dice.one_in(2)) {
+      Call<conclave::PutResult> call(app, "put");
+      const conclave::PutOptions options{.call = call.options()};
+      nonblocking::put(app.client(), "watched/a/1", call.id(), options, call.done());
+      const auto written = co_await call;
+      const CallRecord& record = call.record();
+      if (written && record.began.history == record.ended.history)
+        own_write = {record.ended.history, number(written->revision)};
+    }
     for (bool ready = check.options().from != conclave::Revision{}; !ready;) {
       Call<void> call(app, "wait_ready");
       nonblocking::wait_ready(watch, call.options(), call.done());
       const auto waited = co_await call;
       if (!waited && has_ended(waited.error())) co_return;
       ready = waited.has_value();
-      if (ready) check.on_ready();
+      if (ready) check.on_ready(own_write);
     }
     while (continues(check, until)) {
       if (sim_.dice.one_in(20)) co_await app.sleep_up_to(2s);

@@ -22,6 +22,9 @@ using Step = Identity::Step;
 using Resolution = std::optional<Result<Reply>>;
 
 bool is_registration(const Request& request) { return request.method.name() == method::kRegister.name(); }
+bool changes_keys(const Request& request) {
+  return !is_registration(request) && request.method.name() != method::kLeaseGrant.name();
+}
 bool is_uncertain(const Error& error) { return error.outcome == Outcome::kMayHaveHappened; }
 
 // The cluster no longer knows the ID, or does not serve its routes.
@@ -54,6 +57,10 @@ Task<Result<Reply>> OnceCall::run() {
   Identity& identity = core_->identity();
   Ticket ticket;
   Ticket* const wanted = is_registration(request_) ? nullptr : &ticket;
+  if (const std::uint64_t newest = changes_keys(request_) ? core_->watch_starts().newest() : 0; newest != 0) {
+    Status started = co_await start_watches(newest);
+    if (!started) co_return fail(std::move(started.error()));
+  }
   while (true) {
     const Result<Step> step = co_await await_identity(wanted);
     if (!step) co_return fail(step.error());
@@ -75,6 +82,23 @@ Task<Result<Reply>> OnceCall::run() {
     if (!resolved) continue;
     if (*resolved) (*resolved)->sent_at = first_sent;  // any attempt may be the one that started a lease's TTL
     co_return std::move(*resolved);
+  }
+}
+
+// The write does not wait for the watches themselves, because a proxy may block streams and still forward writes. An
+// empty transaction needs no permission. Its member may lag, which only makes the watches begin earlier.
+Task<Status> OnceCall::start_watches(std::uint64_t newest) {
+  History& history = core_->history();
+  while (true) {
+    const History::Known known = history.known();
+    Request empty_txn{.method = method::kTxn, .body = "{}"};
+    auto reply = co_await send(std::move(empty_txn), policy_);
+    if (!reply) co_return fail(std::move(reply.error()));
+    report_.attempts -= 1;  // as for a registration
+    history.heard(reply->header.revision, known, false);
+    if (history.epoch() != known.epoch) continue;  // the revision may be of either history
+    core_->watch_starts().start_after(newest, std::max(reply->header.revision, Revision{known.revision}), known.epoch);
+    co_return Status();
   }
 }
 

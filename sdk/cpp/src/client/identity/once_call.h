@@ -22,6 +22,7 @@ class OnceCall final : public PendingCall {
  private:
   Task<Result<Reply>> run() override;
   void conclude(Result<Reply>& result) override;
+  Task<Status> start_watches(std::uint64_t newest);             // see WatchStarts
   Task<Result<Identity::Step>> await_identity(Ticket* ticket);  // kIdentified or kPlain
   Task<Status> register_client();
   Task<Status> confirm_id(const Ticket& ticket);
