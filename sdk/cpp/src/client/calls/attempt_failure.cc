@@ -81,8 +81,8 @@ AttemptFailure foreign_response(Core& core, std::size_t member) {
 }
 
 // Probes decide whether the member has failed.
-AttemptFailure aborted_attempt(Core& core, std::size_t member, bool unsent) {
-  if (unsent) return {.error = connect_timeout(core, member), .retry = Retry::kFree};
+AttemptFailure aborted_attempt(Core& core, std::size_t member, TimePoint since, bool unsent) {
+  if (unsent) return {.error = unsent_timeout(core, member, since), .retry = Retry::kFree};
   return {
       .error = {.code = Code::kUnavailable, .message = kStoppedResponding, .endpoint = core.endpoints().url(member)},
       .retry = Retry::kFreeElsewhere,
@@ -108,6 +108,17 @@ Error connect_timeout(Core& core, std::size_t member) {
           .message = endpoints.with_dns_problem(member, "timed out connecting" + cause),
           .endpoint = endpoints.url(member),
           .detail = last ? last->detail : ErrorDetail{}};
+}
+
+// A wait can send a request just before its deadline, and a busy client queues its requests. Neither is an outage.
+Error unsent_timeout(Core& core, std::size_t member, TimePoint since) {
+  const Endpoints& endpoints = core.endpoints();
+  const bool silent = endpoints.heard_at() < since && BootClock::now() - since >= core.tuning().call_quiet;
+  if (silent || !endpoints.connected() || (endpoints.failing() & endpoint_bit(member)) != 0)
+    return connect_timeout(core, member);
+  Error error = expired_before_sending();
+  error.endpoint = endpoints.url(member);
+  return error;
 }
 
 // The login is still retrying, so only the endpoint knows why its attempts fail.

@@ -36,11 +36,13 @@ AttemptFailure classify_failure(Core& core, std::size_t member, const Request& r
                                 const HttpReply& reply);
 // A response from another cluster. Logs it and marks the member as failed.
 AttemptFailure foreign_response(Core& core, std::size_t member);
-AttemptFailure aborted_attempt(Core& core, std::size_t member, bool unsent);
+AttemptFailure aborted_attempt(Core& core, std::size_t member, TimePoint since, bool unsent);
 
 Error expired_before_sending();
 Error response_timeout(Core& core, std::size_t member);
 Error connect_timeout(Core& core, std::size_t member);
+// Of a request that has waited for a connection `since` then. kUnavailable only if the cluster seems unreachable.
+Error unsent_timeout(Core& core, std::size_t member, TimePoint since);
 Error login_timeout(Core& core, std::size_t member);
 Error identity_timeout(Core& core);  // of a write that waited for another call's registration, or for earlier writes
 

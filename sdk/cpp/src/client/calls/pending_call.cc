@@ -81,7 +81,7 @@ class Transmission {
         request_(request),
         call_policy_(policy),
         cancellation_(cancellation),
-        policy_(choose_retry_policy(request, policy, core.tuning(), BootClock::now())) {}
+        policy_(choose_retry_policy(request, policy, core.tuning(), began_at_)) {}
 
   // Does all that is due. Returns false once there is a result; otherwise await wait(), and call this again.
   bool advance() {
@@ -148,7 +148,7 @@ class Transmission {
     Attempt& last = machine_.attempts().back();
     const bool unsent = actions.abort != Actions::Abort::kNo && last.exchange->cancel_unsent();
     if (unsent || (actions.abort == Actions::Abort::kAlways && last.exchange->cancel()))
-      return failed(last.id, aborted_attempt(core_, last.endpoint, unsent));
+      return failed(last.id, aborted_attempt(core_, last.endpoint, began_at_, unsent));
     if (actions.send != Actions::Send::kNo) last.exchange = post(last, actions.send == Actions::Send::kOnNewConnection);
     if (!actions.probe) return;
     const auto probed = [inbox = inbox_, id = last.id](Probes::Finding finding) { inbox->push({id, finding}); };
@@ -224,7 +224,7 @@ class Transmission {
     const bool awaited = !open.empty() && open.back().id == attempts_ && open.back().sent;
     const bool had_chance = awaited && policy_.deadline - open.back().started_at >= policy_.probe_after;
     if (!had_chance && !last_error_.message.empty()) return last_error_;
-    if (std::ranges::none_of(open, &Attempt::sent)) return connect_timeout(core_, endpoint_);
+    if (std::ranges::none_of(open, &Attempt::sent)) return unsent_timeout(core_, endpoint_, began_at_);
     return response_timeout(core_, endpoint_);
   }
 
@@ -232,6 +232,7 @@ class Transmission {
   const Request& request_;
   const CallPolicy& call_policy_;
   const Cancellation& cancellation_;
+  const TimePoint began_at_ = BootClock::now();
   const RetryPolicy policy_;
   const std::shared_ptr<CallInbox> inbox_ = std::make_shared<CallInbox>();
   const std::stop_callback<WakeInbox> on_cancel_{cancellation_.token(), WakeInbox{inbox_}};
