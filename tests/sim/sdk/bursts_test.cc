@@ -54,9 +54,12 @@ void poll(App& app, std::chrono::milliseconds timeout, const std::shared_ptr<int
                    });
 }
 
+// As etcd's Go client names an item.
+std::string item_key(int number) { return "queue/" + std::to_string(1'772'366'400'000'000'000 + number); }
+
 void push_slowly(Simulation& sim, int items) {
   for (int i = 0; i < items; ++i) {
-    sim.members->write({{"queue/" + std::to_string(i), "item"}});
+    sim.members->write({{item_key(i), "item"}});
     sim.scheduler.run_for(500ms);
   }
 }
@@ -105,13 +108,13 @@ TEST(Bursts, ABacklogShortensTheHeadStartOfOtherClients) {
     sim.scheduler.run_for(1s);
     for (int round = 0; round < 10; ++round) {
       for (int i = 0; i < 50; ++i) {
-        sim.members->write({{"queue/lost", "item"}});
+        sim.members->write({{item_key(1000), "item"}});
         sim.scheduler.run_for(5ms);
-        sim.members->write({{"queue/lost", std::nullopt}});
+        sim.members->write({{item_key(1000), std::nullopt}});
         sim.scheduler.run_for(50ms);
       }
       const int before = *items;
-      for (int i = 0; i < 10; ++i) sim.members->write({{"queue/" + std::to_string(i), "item"}});
+      for (int i = 0; i < 10; ++i) sim.members->write({{item_key(i), "item"}});
       sim.scheduler.run_for(80ms);
       EXPECT_GT(*items, before) << "round " << round;
       sim.scheduler.run_for(1s);

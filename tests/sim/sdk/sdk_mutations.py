@@ -86,7 +86,7 @@ TABLE = [
     ]),
     Mutation("push_overwrites_item", "a push that overlaps a restore replaces a restored item", SCENARIOS, [
         (SRC + "recipes/queue.cc",
-         'change.when.push_back(compare::create_revision(newest.version != 0 ? key : lane + "/").all_with_prefix() == 0);', ""),
+         'change.when.push_back(compare::create_revision(newest.version != 0 ? key : items).all_with_prefix() == 0);', ""),
     ]),
     Mutation("wait_never_rereads", "a wait hangs if a restore hides the release from its watch", SCENARIOS, [
         (SRC + "watch/changes.cc", "kRereadInterval{1}", "kRereadInterval{60}"),

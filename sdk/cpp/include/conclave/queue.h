@@ -9,7 +9,7 @@
 //
 // Items have no lease and stay until they are popped. Same keys as etcd's Go client (`recipes.Queue`,
 // `recipes.PriorityQueue`), so both work together; on a cluster without exactly-once writes, `__<name>/taken` holds
-// receipts for lost responses.
+// receipts for lost responses. Consumers leave all other keys below the name alone, also those of a nested queue.
 #pragma once
 
 #include <cstdint>
@@ -40,7 +40,6 @@ class Queue {
 
   // Waits for an item, without limit unless `call` sets one. Once it is deleting an item, the timeout or a stop request
   // ends the call only 2 s later. kMayHaveHappened: the outcome was still unknown then; the item may be lost.
-  // kFailedPrecondition: there are keys of another queue below this name (`a` and `a/b`).
   Result<std::string> pop(CallOptions call = {}) const;
   Result<std::optional<std::string>> try_pop(CallOptions call = {}) const;  // nothing: the queue is empty
 

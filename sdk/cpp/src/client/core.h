@@ -26,6 +26,7 @@
 #include "client/members/leader_search.h"
 #include "client/metrics.h"
 #include "client/pending_releases.h"
+#include "client/queue_floors.h"
 #include "client/throttle.h"
 #include "client/watch_starts.h"
 #include "codec/key_space.h"
@@ -106,6 +107,7 @@ class Core : public std::enable_shared_from_this<Core> {
   History& history() { return history_; }
   Identity& identity() { return identity_; }
   WatchStarts& watch_starts() { return watch_starts_; }
+  QueueFloors& queue_floors() { return queue_floors_; }
   Denials& denials() { return denials_; }
   PendingReleases& releases() { return releases_; }
   LocalQueue& turns() { return turns_; }  // see take_turn()
@@ -199,6 +201,7 @@ class Core : public std::enable_shared_from_this<Core> {
   History history_{*this};
   Identity identity_;
   WatchStarts watch_starts_;
+  QueueFloors queue_floors_;
   WatchHubSlot watches_;
   Throttle lists_{*this};
   PendingReleases releases_{*this};

@@ -58,10 +58,11 @@ Task<Status> push_item(Core& core, internal::QueueItem item, Limit limit) {
 Task<Status> push_with_priority(Core& core, std::string name, std::string value, std::uint16_t priority, Limit limit) {
   const std::string lane = name + "/" + padded(priority, kPriorityDigits);
   const std::string last = "__" + lane;
+  const std::string items = lane + "/000";  // leaves out other keys, and still allows 10^13 numbers
   const auto turn = co_await take_turn(core, "push to", lane, limit);
   if (!turn) co_return fail(turn.error());
   Txn read;
-  read.then(op::range({.key = lane + "/",
+  read.then(op::range({.key = items,
                        .prefix = true,
                        .limit = 1,
                        .order = SortOrder::kDescend,
@@ -79,14 +80,14 @@ Task<Status> push_with_priority(Core& core, std::string name, std::string value,
       const std::string& key = newest.key;
       const char* end = key.data() + key.size();
       const auto parsed = std::from_chars(key.data() + lane.size() + 1, end, sequence);
-      if (parsed.ec != std::errc() || parsed.ptr != end)
+      if (parsed.ec != std::errc() || parsed.ptr != end || key.size() != lane.size() + 1 + kSequenceDigits)
         co_return fail(Code::kFailedPrecondition, key + " is not a priority queue item");
       ++sequence;
     }
     internal::Change change{.key = last, .modified = guard.mod_revision, .seen = now->result.revision, .receipt = last};
     const std::string key = lane + "/" + padded(sequence, kSequenceDigits);
     // A restore can bring back items without changing the guard. After an empty read, they may have any number.
-    change.when.push_back(compare::create_revision(newest.version != 0 ? key : lane + "/").all_with_prefix() == 0);
+    change.when.push_back(compare::create_revision(newest.version != 0 ? key : items).all_with_prefix() == 0);
     change.then.push_back(op::put(key, value));
     change.otherwise = read.then_ops();
     auto pushed = co_await change_once(core, change, limit);
@@ -102,10 +103,8 @@ Task<Status> push_with_priority(Core& core, std::string name, std::string value,
 }
 
 Core& core_of(const auto& queue) { return Access::core(Access::client_of(queue)); }
-Order order_of(const Queue& queue) { return {.name = Access::name_of(queue), .by = SortTarget::kMod, .slashes = 0}; }
-Order order_of(const PriorityQueue& queue) {
-  return {.name = Access::name_of(queue), .by = SortTarget::kKey, .slashes = 1};
-}
+Order order_of(const Queue& queue) { return {.name = Access::name_of(queue), .by = SortTarget::kMod}; }
+Order order_of(const PriorityQueue& queue) { return {.name = Access::name_of(queue), .by = SortTarget::kKey}; }
 
 Task<Status> push_to(const Queue& queue, std::string value, const CallOptions& call) {
   internal::QueueItem item{Access::name_of(queue), internal::random_hex(kItemIdDigits), std::move(value),

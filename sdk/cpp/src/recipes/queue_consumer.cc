@@ -27,28 +27,9 @@ struct Restraint {
 constexpr std::array<Restraint, 4> kRestraints{{{1, 1}, {4, 10'000}, {16, 100'000}, {32, 200'000}}};
 constexpr std::chrono::milliseconds kPopPauseMax{200};  // between two attempts on a queue that has items
 
-RangeOptions first_item(const QueueOrder& order) {
-  return {.key = order.name + "/", .prefix = true, .limit = 1, .order = SortOrder::kAscend, .sort_by = order.by};
-}
-
-Status check_item(const QueueOrder& order, const std::string& key) {
-  if (std::count(key.begin() + std::ssize(order.name) + 1, key.end(), '/') == order.slashes) return {};
-  return fail(Code::kFailedPrecondition, key + " belongs to another queue than " + order.name);
-}
-
-struct Seen {
-  std::optional<KeyValue> item;
-  Revision at{};  // the answer's
-};
-
-Seen seen(const RangeResult* range, Revision at) {
-  if (range == nullptr || range->kvs.empty()) return {.item = std::nullopt, .at = at};
-  return {.item = range->kvs.front(), .at = at};
-}
-
 // An item whose delete is abandoned is lost, so a delete that has started gets extra time.
 Task<Result<Changed>> delete_item(Core& core, const QueueOrder& order, const KeyValue& item, Revision seen_at,
-                                  Limit limit) {
+                                  const HeadSearch& next, Limit limit) {
   if (limit.stopped()) co_return fail(stopped_error());
   if (limit.expired()) co_return fail(Code::kDeadlineExceeded, "timed out waiting for an item");
   Change change{
@@ -56,26 +37,30 @@ Task<Result<Changed>> delete_item(Core& core, const QueueOrder& order, const Key
   // After a restore, the same key and revision can belong to another item.
   if (item.value.size() <= kComparedItemBytesMax) change.when.push_back(compare::value(item.key) == item.value);
   change.then.push_back(op::del(item.key));
-  change.otherwise.push_back(op::range(first_item(order)));
+  change.otherwise.push_back(op::range(next.request()));
   const Grace grace(core, limit);
   co_return co_await change_once(core, change, grace.limit());
 }
 
-Task<Result<Seen>> read_first(Core& core, const QueueOrder& order, Limit limit) {
-  const RangeOptions first = first_item(order);
+Task<Result<QueueHead>> read_first(Core& core, const QueueOrder& order, Limit limit) {
+  HeadSearch search(core, order);
+  const RangeOptions first = search.request();
   auto range = co_await read_range(core, first, limit);
   if (!range) co_return fail(std::move(range.error()));
-  co_return seen(&*range, range->revision);
+  co_return co_await search.finish(&*range, range->revision, limit);
 }
 
 // Returns the value of `now.item`, or nothing if another consumer was faster. `now` then shows what is next.
-Task<Result<std::optional<std::string>>> claim_item(Core& core, const QueueOrder& order, Seen& now, Limit limit) {
+Task<Result<std::optional<std::string>>> claim_item(Core& core, const QueueOrder& order, QueueHead& now, Limit limit) {
   KeyValue item = std::exchange(now.item, std::nullopt).value_or(KeyValue());
-  if (auto checked = check_item(order, item.key); !checked) co_return fail(std::move(checked.error()));
-  auto taken = co_await delete_item(core, order, item, now.at, limit);
+  HeadSearch search(core, order);
+  auto taken = co_await delete_item(core, order, item, now.at, search, limit);
   if (!taken) co_return fail(std::move(taken.error()));
   if (taken->done) co_return std::optional<std::string>(std::move(item.value));
-  now = seen(taken->result.results.empty() ? nullptr : taken->result.results.front().range(), taken->result.revision);
+  const RangeResult* first = taken->result.results.empty() ? nullptr : taken->result.results.front().range();
+  auto next = co_await search.finish(first, taken->result.revision, limit);
+  if (!next) co_return fail(std::move(next.error()));
+  now = std::move(*next);
   co_return std::optional<std::string>();
 }
 
@@ -86,7 +71,8 @@ std::chrono::nanoseconds within_call(std::chrono::nanoseconds pause, const Limit
 
 // Waits on a queue that was empty at `empty_at`, and may be empty again afterwards. Sends no request for an item that
 // another client takes during its head start, which shrinks as items pile up.
-Task<Result<Seen>> await_item(Core& core, const QueueOrder& order, Revision empty_at, std::size_t losses, Limit limit) {
+Task<Result<QueueHead>> await_item(Core& core, const QueueOrder& order, Revision empty_at, std::size_t losses,
+                                   Limit limit) {
   // After a long pause, a client confirms its ID before it writes. It therefore competes for two items in a row.
   const bool second_try = losses >= kRestraints.size() && losses % 2 == 0;
   const Restraint restraint = kRestraints.at(second_try ? 0 : std::min(losses, kRestraints.size() - 1));
@@ -101,8 +87,10 @@ Task<Result<Seen>> await_item(Core& core, const QueueOrder& order, Revision empt
     if (!batch && (batch.error().code != Code::kDeadlineExceeded || limit.expired()))
       co_return fail(std::move(batch.error()));
     if (!batch || batch->gap || batch->events.empty()) break;
+    std::erase_if(batch->events, [&order](const Event& event) { return !is_item(order, event.kv); });
+    if (batch->events.empty()) continue;
     if (items == 0 && batch->events.front().type == EventType::kPut && random_below(restraint.one_in) == 0) {
-      Seen pushed{.item = std::move(batch->events.front().kv), .at = batch->revision};
+      QueueHead pushed{.item = std::move(batch->events.front().kv), .at = batch->revision};
       co_return pushed;
     }
     for (const Event& event : batch->events) items += event.type == EventType::kDelete ? -1 : (event.created() ? 1 : 0);

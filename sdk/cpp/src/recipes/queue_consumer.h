@@ -5,18 +5,11 @@
 #include <string>
 
 #include "client/core.h"
-#include "conclave/kv.h"
+#include "recipes/queue_items.h"
 #include "runtime/limit.h"
 #include "runtime/task.h"
 
 namespace conclave::inline v1::internal {
-
-// What the two queues have in common: which item is the first.
-struct QueueOrder {
-  std::string name;
-  SortTarget by;
-  int slashes;  // in a key, after `<name>/`
-};
 
 // Deletes the item and returns its value. If the queue is empty, it waits for an item, or returns nothing.
 Task<Result<std::optional<std::string>>> take_item(Core& core, QueueOrder order, bool wait, Limit limit);

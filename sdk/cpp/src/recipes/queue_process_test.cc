@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "conclave/counter.h"
+#include "conclave/lease.h"
 #include "conclave/queue.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
@@ -45,8 +46,59 @@ TEST(Queue, GivesItemsInTheOrderOfArrivalAndWaitsForTheNext) {
   auto stopped = std::async(std::launch::async, [&] { return queue.pop({.stop = stop.get_token()}); });
   stop.request_stop();
   EXPECT_EQ(stopped.get().error().code, Code::kCancelled);
-  Queue(client, "q/below").push("x").or_throw();
-  EXPECT_EQ(queue.pop({.timeout = 10s}).error().code, Code::kFailedPrecondition);
+}
+
+// Writes keys below "q/" that no producer of the queue "q" would write. Returns their number.
+std::int64_t write_foreign_keys(const Client& client) {
+  Txn txn;
+  for (const char* name : {"paused", "config", "", "1", "1700000000", "0123456789ABCDEF", "0123456789abcdef0", "00007",
+                           "00007/note", "00007/12", "99999/0000000000000000", "0/0123456789abcdef"})
+    txn.then(op::put(std::string("q/") + name, "foreign"));
+  for (int n = 0; n < 40; ++n) txn.then(op::put("q/0000" + std::to_string(n) + "x", "foreign"));
+  const LeaseId lease = grant_lease(client, 600s).or_throw().id;
+  for (const char* key : {"q/694d7b0c1e2f3a4b", "q/00001/0000000000000000"})
+    txn.then(op::put(key, "foreign", {.lease = lease}));
+  (void)client.commit(txn).or_throw();
+  return std::ssize(txn.then_ops());
+}
+
+template <class AnyQueue, class... Priority>
+void expect_only_items_are_taken(Priority... priority) {
+  const TestServer server;
+  const TestProxy proxy(server.port());
+  const Client client = server.client();
+  const AnyQueue producer(client, "q");
+  const AnyQueue queue(Client::open({.endpoints = {proxy.endpoint()}}).or_throw(), "q");
+  const std::int64_t foreign = write_foreign_keys(client);
+  ASSERT_EQ(queue.try_pop().or_throw(), std::nullopt);
+  for (const char* item : {"c", "a", "b"}) {
+    producer.push(item, priority...).or_throw();
+    write_foreign_keys(client);
+  }
+  for (const char* item : {"c", "a", "b"}) EXPECT_EQ(queue.try_pop().or_throw(), item);
+
+  auto waiting = std::async(std::launch::async, [&] { return queue.pop({.timeout = 30s}); });
+  ASSERT_TRUE(eventually([&] { return proxy.watch_requests() > 0; }));
+  write_foreign_keys(client);
+  producer.push("late", priority...).or_throw();
+  EXPECT_EQ(waiting.get().or_throw(), "late");
+  EXPECT_EQ(client.range({.key = "q/", .prefix = true}).or_throw().count, foreign);
+}
+
+TEST(Queue, LeavesForeignKeysAlone) { expect_only_items_are_taken<Queue>(); }
+TEST(PriorityQueue, LeavesForeignKeysAlone) { expect_only_items_are_taken<PriorityQueue>(std::uint16_t{7}); }
+
+TEST(Queue, TakesTheItemsOfEveryProducerButNotThoseOfANestedQueue) {
+  const TestServer server;
+  const Client client = server.client();
+  Queue(client, "q/failed").push("nested").or_throw();
+  // Every release of this SDK, etcd's Go client, and the same with a clock that was reset to the year 2000.
+  const std::vector<std::string> keys = {"q/ffffffffffffffff", "q/0000000000000000", "q/1772366400123456789",
+                                         "q/946684800123456789"};
+  for (const std::string& key : keys) (void)client.put(key, key).or_throw();
+  for (const std::string& key : keys) EXPECT_EQ(Queue(client, "q").try_pop().or_throw(), key);
+  EXPECT_EQ(Queue(client, "q").try_pop().or_throw(), std::nullopt);
+  EXPECT_EQ(Queue(client, "q/failed").try_pop().or_throw(), "nested");
 }
 
 TEST(PriorityQueue, GivesTheLowestPriorityFirst) {
@@ -107,9 +159,10 @@ TEST_F(LostAnswers, CountEachAddOnce) {
 
 TEST_F(LostAnswers, GiveEachItemToOne) {
   constexpr int kItems = 120;
+  constexpr std::int64_t kGoItemId = 1772366400123456789;
   const Client direct = server.client();
   Txn txn;
-  for (int n = 0; n < kItems; ++n) txn.then(op::put("q/" + std::to_string(n), std::to_string(n)));
+  for (int n = 0; n < kItems; ++n) txn.then(op::put("q/" + std::to_string(kGoItemId + n), std::to_string(n)));
   ASSERT_TRUE(direct.commit(txn).or_throw().succeeded);
   std::atomic<int> steps{0};
   std::mutex mutex;
