@@ -4,6 +4,7 @@
 
 #include <filesystem>
 
+#include "client/core.h"
 #include "conclave/barrier.h"
 #include "conclave/config.h"
 #include "conclave/counter.h"
@@ -307,6 +308,7 @@ TEST(Scenario, APushThatARestoredClusterAppliesEarlyIsNotRepeated) {
     ASSERT_TRUE(queue.push("second"));
     sim.members->restore(false);
     sim.scheduler.run_for(100ms);
+    conclave::internal::Access::core(client).endpoints().member(0)->forget_idle();  // the push must reach the member
     sim.network.lose_next_response();
     write_other_keys(sim, 800ms, 10);
     (void)queue.push("third", {.timeout = 1min});

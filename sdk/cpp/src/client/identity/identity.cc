@@ -128,15 +128,17 @@ void Identity::registration_failed() {
   changed_.notify();
 }
 
-void Identity::unsupported() {
+bool Identity::unsupported() {
+  bool changed = false;
   {
     const MutexGuard lock(mutex_);
     registering_ = false;
-    support_ = Support::kNo;
+    changed = std::exchange(support_, Support::kNo) != Support::kNo;
     recheck_pause_ = std::clamp(2 * recheck_pause_, kRecheckPauseMin, kRecheckPauseMax);
     recheck_at_ = after(recheck_pause_);
   }
   changed_.notify();
+  return changed;
 }
 
 void Identity::doubt() {

@@ -65,7 +65,8 @@ class Identity {
 
   void registered(std::string id) CONCLAVE_EXCLUDES(mutex_);
   void registration_failed() CONCLAVE_EXCLUDES(mutex_);
-  void unsupported() CONCLAVE_EXCLUDES(mutex_);  // the ID is kept, in case the routes return
+  // Returns false if the client was already using the fallback. The ID is kept, in case the routes return.
+  bool unsupported() CONCLAVE_EXCLUDES(mutex_);
   // A request with the ID found no route. A proxy may say so only for a moment, so the next registration decides.
   void doubt() CONCLAVE_EXCLUDES(mutex_);
   void forgotten(const Ticket& ticket) CONCLAVE_EXCLUDES(mutex_);  // the cluster does not know its ID

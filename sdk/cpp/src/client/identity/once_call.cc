@@ -7,6 +7,7 @@
 #include "client/calls/attempt_failure.h"
 #include "client/calls/waits.h"
 #include "client/core.h"
+#include "client/identity/fallback_log.h"
 #include "client/identity/rebuild.h"
 #include "client/identity/registration.h"
 #include "client/identity/settle.h"
@@ -139,9 +140,9 @@ Task<Status> OnceCall::register_client() {
     co_return fail(std::move(registered.error()));
   }
   report_.attempts -= requests;
-  std::optional<std::string>& id = *registered;
+  std::optional<std::string>& id = registered->id;
   if (!id) {
-    identity.unsupported();
+    if (identity.unsupported()) log_fallback(*core_, registered->refusal);
     co_return Status();
   }
   identity.registered(std::move(*id));

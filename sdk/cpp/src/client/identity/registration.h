@@ -8,7 +8,12 @@
 
 namespace conclave::inline v1::internal {
 
-// Returns a new ID, or nothing if the cluster, or a proxy in front of it, lacks the routes.
-Task<Result<std::optional<std::string>>> request_id(const SendRequest& send);
+struct IdResponse {
+  std::optional<std::string> id;  // nothing if the cluster, or a proxy in front of it, lacks the routes
+  Error refusal = {};             // the last one, if there is no ID
+};
+
+// Returns a new ID, or the reason for the fallback.
+Task<Result<IdResponse>> request_id(const SendRequest& send);
 
 }  // namespace conclave::inline v1::internal
