@@ -44,6 +44,11 @@ add_test(NAME sdk_api_asio_choice COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRE
                                           ${CMAKE_CXX_COMPILER} -std=c++20 -I${PROJECT_SOURCE_DIR}/sdk/cpp/include)
 set_tests_properties(sdk_api_asio_choice PROPERTIES LABELS checks TIMEOUT 120)
 
+add_test(NAME sdk_api_asio_options COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/asio_options_test.py
+                                           ${CMAKE_CXX_COMPILER} -std=c++20 -DBOOST_ASIO_HAS_CO_AWAIT=1
+                                           -DBOOST_ASIO_HAS_STD_INVOKE_RESULT=1 -I${PROJECT_SOURCE_DIR}/sdk/cpp/include)
+set_tests_properties(sdk_api_asio_options PROPERTIES LABELS checks TIMEOUT 300)
+
 # The pieces of the guide compile as they stand there; those of docs/use/sdk-c.md are in sdk/c/tests, the README's in tests/checks.
 add_test(NAME sdk_guide COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/guide_test.py ${PROJECT_SOURCE_DIR}/docs/use/sdk.md
                                 ${CMAKE_CXX_COMPILER} -std=c++20 -Wall -Wextra -Wpedantic -Werror -DBOOST_ASIO_HAS_CO_AWAIT=1

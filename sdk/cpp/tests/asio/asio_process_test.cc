@@ -254,6 +254,20 @@ asio::awaitable<conclave::Status> transfer(conclave::Session session, Transfer t
   co_return conclave::Status{};
 }
 
+// GCC 12 would miscompile default options of the operations.
+asio::awaitable<Result<conclave::TxnResult>> replace_key(conclave::Client client) {
+  co_return co_await ops::commit(client, conclave::Txn().then(conclave::op::del("old"), conclave::op::put("new", "v")),
+                                 asio::use_awaitable);
+}
+
+TEST_F(Asio, ATransactionCanBeBuiltInsideCoAwait) {
+  ASSERT_TRUE(client_.put("old", "v"));
+  asio::co_spawn(io_, replace_key(client_), asio::detached);
+  io_.run();
+  EXPECT_EQ(client_.get("old").or_throw(), std::nullopt);
+  EXPECT_EQ(client_.get("new").or_throw().value().value, "v");
+}
+
 TEST_F(Asio, CoroutinesTransferInOppositeDirections) {
   const std::string a = "locks/a-name-that-is-allocated-on-the-heap";
   const std::string b = "locks/b";
