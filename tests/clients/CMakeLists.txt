@@ -101,6 +101,7 @@ foreach(program ${etcdctls})
     COMMAND ${settings} --secure ${Python3_EXECUTABLE} ${here}/etcdctl_scenario.py)
 endforeach()
 
+include(recipes_on_etcd.cmake)
 if(CONCLAVE_ETCD)
   include(etcd.cmake)
 endif()

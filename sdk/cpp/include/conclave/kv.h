@@ -32,7 +32,7 @@ struct RangeOptions {
   SortOrder order = SortOrder::kNone;
   SortTarget sort_by = SortTarget::kKey;
   bool serializable = false;
-  bool keys_only = false;
+  bool keys_only = false;  // leaves out the values, and on etcd 3.7 also the leases
   bool count_only = false;
   Revision min_mod_revision{};
   Revision max_mod_revision{};

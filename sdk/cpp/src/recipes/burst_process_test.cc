@@ -35,11 +35,13 @@ constexpr int kSetUpRequests = 110;     // such as those that store a semaphore'
 constexpr auto kKeyCheckInterval = 5s;  // a session reads each of its keys that often
 
 TEST(Bursts, NeedAFewRequestsForEachCaller) {
-  const std::map<std::string_view, int> requests_max{
+  std::map<std::string_view, int> requests_max{
       {"mutex", 2},   {"try_lock", 2},       {"multi_mutex", 4},  {"election", 2},    {"writers", 5},
       {"readers", 5}, {"semaphore_3", 3},    {"semaphore_50", 3}, {"all_permits", 3}, {"try_acquire", 8},
       {"counter", 2}, {"idle_pop", 3},       {"queue", 3},        {"try_pop", 3},     {"priority_queue", 4},
       {"barrier", 1}, {"double_barrier", 6}, {"update", 8},       {"atomically", 8}};
+  // In the fallback, a push may first have to read, create and read the key for its receipt.
+  for (const char* name : {"idle_pop", "queue", "try_pop"}) requests_max.at(name) += testing::exactly_once() ? 0 : 3;
   TestServer server;
   for (const Burst& burst : testing::bursts()) {
     SCOPED_TRACE(burst.name);
