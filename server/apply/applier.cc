@@ -113,7 +113,7 @@ Status Applier::leave_alone(uint64_t id, uint64_t recovery_term) {
     change.set_id(member.id);
     TRY(all.change(change));
   }
-  all.set_recovery_term(std::max(all.recovery_term(), recovery_term));
+  all.set_recovery_term(recovery_term);
   return set_members(std::move(all), state_->parts.store.meta());
 }
 

@@ -74,7 +74,7 @@ class Applier {
   // members. `index` is 0 for a member that joins an existing cluster.
   Status bootstrap(const std::vector<Member>& members, uint64_t index = 0, uint64_t term = 0);
   // All other members are removed, whatever the cluster decided (--force-new-cluster). Before anything is applied.
-  // `recovery_term` (see Members) is stored in the same transaction, unless it is lower than the stored one.
+  // `recovery_term` (see Members) is stored in the same transaction.
   Status leave_alone(uint64_t id, uint64_t recovery_term);
 
   // Entries in index order, the first one at meta.applied_index + 1. Applies at least one, and fewer than all only

@@ -87,8 +87,7 @@ Status MemberOf::open() {
   TRY(check_membership(membership));
   if (!founding) TRY(check_unrecorded_origin(world_.disk, options_, cluster_id(), membership.list()));
   TRY(bind_log(world_.disk, options_));
-  TRY(apply_force_flag(world_.disk, options_, member_id(), membership.list(),
-                       std::bind_front(&MemberOf::go_on_alone, this)));
+  TRY(apply_force_flag(world_.disk, options_, member_id(), membership.list(), [this] { return go_on_alone(); }));
   TRY(record_origin(world_.disk, options_));  // only now: a forced copy has durably dropped its peers
   TRY(load_tokens());
   build_stages();
@@ -179,12 +178,12 @@ Status MemberOf::log_founding(wal::WalBatch batch) {
 
 // --force-new-cluster: this member's word counts alone from here on. What it has is kept, also what was never
 // committed; changes of the membership among that are dropped.
-Status MemberOf::go_on_alone(bool repeated) {
+Status MemberOf::go_on_alone() {
   log_warn(
       "--force-new-cluster: this member now forms a one-member cluster. If a majority of the others is running, they "
       "continue as a separate cluster and the data diverges; keep all data directories until one cluster is chosen",
       {{"member_id", member_id()}, {"members_dropped", applier_->members().size() - 1}});
-  TRY(applier_->leave_alone(member_id(), repeated ? 0 : std::max(folder_.contents.hard_state.term, kFoundingTerm)));
+  TRY(applier_->leave_alone(member_id(), std::max(folder_.contents.hard_state.term, kFoundingTerm)));
   wal::WalBatch batch;  // from the first change on: what is written there supersedes all behind it
   for (LogEntry& entry : folder_.contents.entries) {
     if (entry.index <= folder_.store->meta().applied_index) continue;

@@ -89,7 +89,7 @@ class MemberOf final : public Member, private Network::Receiver {
   Status check_membership(const apply::Members& membership) const;
   Status bootstrap(const Founding& founding);
   Status log_founding(wal::WalBatch batch);
-  Status go_on_alone(bool repeated);
+  Status go_on_alone();
   Status checkpoint_now(wal::WalBatch batch);
   void build_stages();
   void build_snapshot_stages();

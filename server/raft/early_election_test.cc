@@ -8,7 +8,7 @@ namespace raft {
 namespace {
 
 constexpr uint64_t kOldLeader = 1;
-const uint32_t kElectionTicks = Config().election_ticks;
+const uint32_t default_election_ticks = Config().election_ticks;
 
 struct LedCluster : TestCluster {
   explicit LedCluster(uint64_t size, const Config& config = small()) : LedCluster(all_voters(size), size, config) {}
@@ -101,7 +101,7 @@ TEST(EarlyElection, AnyOrderOfEventsElectsALeaderWellBeforeTheTimeout) {
 TEST(EarlyElection, AMinorityThatIsDisconnectedRepeatedlyChangesNothing) {
   for (const bool pre_vote : {true, false}) {
     LedCluster cluster(5, with_pre_vote(pre_vote));
-    for (uint64_t round = 1; round <= 3 * uint64_t{kElectionTicks}; ++round) {
+    for (uint64_t round = 1; round <= 3 * uint64_t{default_election_ticks}; ++round) {
       ASSERT_TRUE(cluster.read(2, {round}));
       cluster.disconnect(2);
       cluster.disconnect(3);
@@ -140,7 +140,7 @@ TEST(EarlyElection, GrantsOfVotersThatRecoveredDoNotAddUp) {
 TEST(EarlyElection, TheSuspicionExpiresIfOnlyAppendsArrive) {
   LedCluster cluster(3);
   cluster.disconnect(2);
-  for (uint32_t tick = 0; tick < kElectionTicks; ++tick) {
+  for (uint32_t tick = 0; tick < default_election_ticks; ++tick) {
     cluster.tick(2);
     ASSERT_TRUE(cluster.propose(kOldLeader, {"x"}));
     cluster.settle();
@@ -176,8 +176,8 @@ TEST(EarlyElection, AMemberWithAStalledDiskDoesNotDelayTheOthers) {
   LedCluster cluster(5);
   cluster.members.at(2).disk_stands_still = true;
   ASSERT_TRUE(cluster.propose(kOldLeader, {"x"}));
-  cluster.tick_all(kElectionTicks + 2);
-  ASSERT_GT(cluster.members.at(2).ticks_without_sync, kElectionTicks);
+  cluster.tick_all(default_election_ticks + 2);
+  ASSERT_GT(cluster.members.at(2).ticks_without_sync, default_election_ticks);
   cluster.crash(kOldLeader);
   for (const uint64_t id : {2, 3, 4, 5}) cluster.disconnect(id);
   cluster.settle();
@@ -190,9 +190,9 @@ TEST(EarlyElection, ASurvivorThatNoticesNothingTakesPartAfterTheTimeout) {
     LedCluster cluster(3);
     cluster.crash(kOldLeader);
     cluster.disconnect(noticing);
-    cluster.tick_all(kElectionTicks - 1);
+    cluster.tick_all(default_election_ticks - 1);
     EXPECT_EQ(cluster.node(noticing).term(), cluster.first_term);
-    cluster.tick_all(kElectionTicks + 1);
+    cluster.tick_all(default_election_ticks + 1);
     EXPECT_NE(cluster.leader(), kNobody);
   }
 }

@@ -11,7 +11,7 @@ namespace member {
 std::string forced_marker_path(const std::string& data_dir) { return data_dir + "/FORCED"; }
 
 Status apply_force_flag(Disk& disk, const Options& options, uint64_t own_id, const std::vector<apply::Member>& members,
-                        const std::function<Status(bool repeated)>& drop_others) {
+                        const std::function<Status()>& drop_others) {
   const std::string marker = forced_marker_path(options.data_dir);
   TRY_ASSIGN(const bool was_forced, disk.exists(marker));
   if (!options.force_new_cluster) return was_forced ? disk.remove(marker) : Status();
@@ -22,7 +22,7 @@ Status apply_force_flag(Disk& disk, const Options& options, uint64_t own_id, con
         "start once without it, then with it");
     return {};
   }
-  TRY(drop_others(was_forced));
+  TRY(drop_others());
   TRY(disk.open(marker, OpenMode::kCreate));
   return disk.sync_directory(options.data_dir);
 }

@@ -17,10 +17,9 @@ namespace member {
 
 std::string forced_marker_path(const std::string& data_dir);
 
-// Calls `drop_others` if the flag is set, unless other members have joined since it last took effect. `repeated`:
-// the previous start had the flag too, so no further writes were lost.
+// Calls `drop_others` if the flag is set, unless other members have joined since it last took effect.
 Status apply_force_flag(Disk& disk, const Options& options, uint64_t own_id, const std::vector<apply::Member>& members,
-                        const std::function<Status(bool repeated)>& drop_others);
+                        const std::function<Status()>& drop_others);
 
 // The entry to append to `log` that ends all client identities, or nothing if the cluster cannot have any. This member
 // may lack acknowledged writes, whose repeats would be applied again. The identities must end after the log's unapplied

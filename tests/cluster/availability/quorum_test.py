@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Reads and membership operations at the edge of a quorum, with real processes: quorum_test.py PROGRAM [CASE...]"""
+import shutil
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
@@ -67,6 +68,17 @@ def tokens_rise_after_force_new_cluster(program):
         survivor.start()
         token = take_token(survivor)
         assert token > lost_token, f"token {token} after {lost_token}"
+
+        survivor.kill()  # its directory now has the mark of a forced start
+        copy = shutil.copytree(survivor.data, f"{survivor.data}-copy")
+        survivor.start()
+        lost_token = max(take_token(survivor) for _ in range(8))
+        survivor.kill()
+        shutil.rmtree(survivor.data)
+        shutil.move(copy, survivor.data)
+        survivor.start()
+        token = take_token(survivor)
+        assert token > lost_token, f"token {token} of the copy after {lost_token}"
 
 
 def forgotten_force_flag_splits_nothing(program):

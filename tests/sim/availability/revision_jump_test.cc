@@ -260,7 +260,7 @@ TEST(ForcedRevisionJump, HappensOnceAfterTheLoggedWrites) {
       ASSERT_TRUE(cluster.start(0));
       for (uint64_t steps = cluster.random.below(20); steps > 0; --steps) cluster.step();
       cluster.crash(0);
-      cluster.node(0).options.force_new_cluster = seed % 2 == 0;  // it may be forgotten
+      cluster.node(0).options.force_new_cluster = false;
     }
     scenario.start(0);
     const int64_t token = take_token(scenario);
