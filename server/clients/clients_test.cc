@@ -89,12 +89,30 @@ TEST_F(ClientsTest, AConnectionKeepsALeaseUntilItsLongestRenewalRunsOut) {
   EXPECT_FALSE(meter->keeps_lease(100s));
   meter->renewed_lease(0s);  // the lease does not exist
   EXPECT_FALSE(meter->keeps_lease(100s));
-  meter->renewed_lease(60s);
+  meter->renewed_lease(25s);
   EXPECT_TRUE(meter->keeps_lease(100s));
   meter->renewed_lease(10s);
   EXPECT_TRUE(meter->keeps_lease(110s));
-  EXPECT_TRUE(meter->keeps_lease(159s));
-  EXPECT_FALSE(meter->keeps_lease(160s));
+  EXPECT_TRUE(meter->keeps_lease(124s));
+  EXPECT_FALSE(meter->keeps_lease(125s));
+  meter->renewed_lease(600s);
+  EXPECT_TRUE(meter->keeps_lease(200s));
+  EXPECT_FALSE(meter->keeps_lease(230s));
+}
+
+TEST_F(ClientsTest, LeakedConnectionsThatRenewLeasesLeaveRoomAtTheirAddress) {
+  Meters meters;
+  while (auto meter = ledger.connect("10.0.0.7:1")) meters.push_back(std::move(meter));
+  for (const auto& meter : meters) {
+    meter->renewed_lease(600s);
+    if (!meter->keeps_lease(100s)) meter->close();
+  }
+  const auto later = ledger.connect("10.0.0.7:1");
+  ASSERT_NE(later, nullptr);
+  later->renewed_lease(600s);
+  EXPECT_FALSE(later->keeps_lease(100s));
+  (*std::ranges::find_if(meters, &Meter::over_share))->close();
+  EXPECT_TRUE(later->keeps_lease(100s));
 }
 
 TEST_F(ClientsTest, ReplicasThatLeakTogetherLeaveTheReserveToOthers) {

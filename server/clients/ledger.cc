@@ -71,9 +71,13 @@ bool Meter::must_evict() {
 }
 
 bool Meter::keeps_lease(std::chrono::nanoseconds now) {
-  constexpr std::chrono::seconds kTtlMax = std::chrono::days(365);  // prevents an overflow
-  lease_until_ = std::max(lease_until_, now + std::min(std::exchange(renewed_for_, {}), kTtlMax));
-  return now < lease_until_;
+  constexpr std::chrono::seconds kKeptMax{30};  // the holder of a longer lease has time to connect again
+  lease_until_ = std::max(lease_until_, now + std::min(std::exchange(renewed_for_, {}), kKeptMax));
+  if (now >= lease_until_) return false;
+  if (!over_share_ || kept_over_share_) return true;
+  kept_over_share_ = ledger_.kept_over_share_++ < ledger_.connections_.limit() / 64;
+  if (!kept_over_share_) --ledger_.kept_over_share_;
+  return kept_over_share_;
 }
 
 void Meter::sent(int64_t bytes) {
@@ -87,6 +91,7 @@ void Meter::close() {
   closed_ = true;
   --account_->connections;
   --anonymous_->address_connections;
+  if (kept_over_share_) --ledger_.kept_over_share_;
   ledger_.connections_.release();
 }
 

@@ -46,6 +46,7 @@ class Ledger {
 
   Pool connections_;
   std::array<Pool, 2> streams_;
+  std::atomic<int64_t> kept_over_share_{0};  // connections beyond a share that stay open for their leases
   mutable Mutex mutex_;
   std::map<std::pair<std::string, std::string>, std::shared_ptr<Account>> accounts_ GUARDED_BY(mutex_);
   size_t forget_at_ GUARDED_BY(mutex_) = 2 * kIdleAccountsMax;
@@ -70,8 +71,9 @@ class Meter {
 
   // The connection's I/O thread.
   void renewed_lease(std::chrono::seconds ttl) { renewed_for_ = std::max(renewed_for_, ttl); }
-  // True until the leases that the connection has renewed can expire. It is not closed to make room until then. A
-  // renewal counts from the next call of this function.
+  // True until the leases that the connection has renewed can expire, but for at most 30 s. It is not closed to make
+  // room until then. A renewal counts from the next call of this function. Connections beyond a share qualify only up
+  // to 1/64 of the limit, so that a leak of such connections leaves room for new ones.
   bool keeps_lease(std::chrono::nanoseconds now);
   bool has_only_ordinary_streams() const { return streams_[kOrdinaryStream] > 0 && streams_[kKeepaliveStream] == 0; }
   void received(int64_t bytes) { uncharged_bytes_.fetch_add(bytes, std::memory_order_relaxed); }
@@ -94,6 +96,7 @@ class Meter {
   std::array<int64_t, 2> streams_{};  // by StreamKind
   std::chrono::seconds renewed_for_{0};
   std::chrono::nanoseconds lease_until_{0};
+  bool kept_over_share_ = false;
   Mutex mutex_;
   std::shared_ptr<Account> account_ GUARDED_BY(mutex_);
   bool closed_ GUARDED_BY(mutex_) = false;

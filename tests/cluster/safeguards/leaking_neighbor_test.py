@@ -102,7 +102,8 @@ def check_rules(server, stack):
     assert all(is_served(leak(server, stack)) for _ in range(100))  # fills the address's share again
     late = open_renewers(server, stack)
     for _ in range(100):
-        assert is_served(newest := leak(server, stack))
+        newest = leak(server, stack)
+        assert is_served(newest)
     await_end(newest)  # it was beyond the share, and is younger than the renewers
     for renewer in early + late:
         assert renewer.renew(), type(renewer).__name__
