@@ -149,6 +149,12 @@ int run_while_held(Context& context, const Arguments& arguments, std::ptrdiff_t 
   return completed && code == 0 ? 128 + SIGTERM : code.value_or(1);  // the background work did not finish
 }
 
+void finish(conclave::Session& session, const Hold& hold, const conclave::Status& released, int code) {
+  close_session(session);
+  if (!released && released.error().code == conclave::Code::kAborted) throw hold.loss();
+  if (code != 0) throw Failure(static_cast<Exit>(code));
+}
+
 void run_lock(Context& context, const Arguments& arguments) {
   if (arguments.dashes && (*arguments.dashes == 0 || arguments.positional.size() == 1))
     throw Failure(Exit::kBadArguments, "expected NAME before \"--\" and a command after it");
@@ -162,10 +168,7 @@ void run_lock(Context& context, const Arguments& arguments) {
   } else {
     hold_until_interrupted(context, arguments, session, hold);
   }
-  const conclave::Status released = lock.unlock();
-  close_session(session);
-  if (!released && released.error().code == conclave::Code::kAborted) throw hold.loss();
-  if (code != 0) throw Failure(static_cast<Exit>(code));
+  finish(session, hold, lock.unlock(), code);
 }
 
 std::string contender_mode(const conclave::LockQueue& lock, const conclave::Contender& contender) {
@@ -222,7 +225,9 @@ void run_elect(Context& context, const Arguments& arguments) {
   const bool has_command = arguments.positional.size() > 2;
   if (arguments.flag("listen") == (arguments.positional.size() >= 2))
     throw Failure(Exit::kBadArguments, "elect needs either PROPOSAL or --listen");
-  if (has_command != (arguments.dashes == std::size_t{2}))
+  const bool lacks_proposal = arguments.positional.size() == 2 && arguments.dashes == std::size_t{1} &&
+                              !arguments.positional[1].starts_with('-');
+  if (lacks_proposal || has_command != (arguments.dashes == std::size_t{2}))
     throw Failure(Exit::kBadArguments, "expected NAME and PROPOSAL, then optionally \"--\" and a command");
   if (arguments.flag("listen")) return observe_election(context, name);
   arguments.duration("kill-after");  // validates before campaigning
@@ -239,8 +244,7 @@ void run_elect(Context& context, const Arguments& arguments) {
   } else {
     hold_until_interrupted(context, arguments, session, hold);
   }
-  close_session(session);
-  if (code != 0) throw Failure(static_cast<Exit>(code));
+  finish(session, hold, term->resign(), code);
 }
 
 std::vector<Command> lock_commands() {

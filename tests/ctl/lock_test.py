@@ -136,6 +136,8 @@ class Lock(ClusterTest):
         self.ctl.fails(128, "elect", "e/a")
         self.ctl.fails(128, "elect", "-l", "e/a", "three")
         self.ctl.fails(128, "elect", "e/a", "three", "true")
+        self.ctl.fails(128, "elect", "e/a", "--", "true")
+        self.ctl.fails(122, "elect", "e/b", "v", "--", *self.ctl.command, "del", "e/b/", "--prefix")
         self.assertRegex(self.ctl("elect", "e/a", "three", "--", "printenv", "CONCLAVE_LOCK_KEY"), "^e/a/[0-9a-f]+\n$")
 
 
