@@ -7,6 +7,7 @@
 #include "ctl/backup/snapshot_start.h"
 #include "ctl/cli/endpoints.h"
 #include "ctl/output/atomic_file.h"
+#include "ctl/output/earlier_file.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/progress.h"
 #include "ctl/output/text.h"
@@ -15,15 +16,11 @@ namespace ctl {
 namespace {
 
 // A scheduled save must not replace the last good backup after the cluster has lost its data.
-void keep_newer_snapshot(const AtomicFile& file, std::uint64_t revision) {
+void keep_newer_snapshot(const AtomicFile& file, std::int64_t revision) {
   const auto start = backup::SnapshotStart::parse(file.previous_start(backup::SnapshotStart::kBytes));
-  const std::uint64_t previous = start ? start->revision : 0;
-  if (previous > revision) {
-    file.keep_previous("the store is at revision " + std::to_string(revision) + ", but the file had revision " +
-                       std::to_string(previous));
-  } else if (previous == 0 && revision <= 1 && file.previous_is_larger()) {
-    file.keep_previous("the store is empty");
-  }
+  const auto previous = static_cast<std::int64_t>(start ? start->revision : 0);
+  if (keep_if_store_lost_writes(file, previous, revision)) return;
+  if (previous == 0 && revision <= 1 && file.previous_is_larger()) file.keep_previous("the store is empty");
 }
 
 // The most up-to-date member that responds, and its revision.
@@ -76,7 +73,7 @@ void run_snapshot_save(Context& context, const Arguments& arguments) {
   AtomicFile file(path);
   const std::string version =
       download_snapshot(context, arguments, endpoint, stop, [&file](std::string_view bytes) { file.write(bytes); });
-  keep_newer_snapshot(file, static_cast<std::uint64_t>(revision));
+  keep_newer_snapshot(file, number(revision));
   file.commit();
   print_line("Snapshot saved at " + escape(path));
   if (!version.empty()) print_line("Server version " + escape(version));

@@ -9,6 +9,7 @@
 #include "ctl/backup/job_record.h"
 #include "ctl/cli/context.h"
 #include "ctl/output/atomic_file.h"
+#include "ctl/output/earlier_file.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/progress.h"
 #include "ctl/output/text.h"
@@ -47,12 +48,8 @@ bool names_a_file(const Arguments& arguments) {
 // A wrong prefix, or a cluster that has lost its data, must not destroy the last good export.
 void keep_better_export(const AtomicFile& file, std::uint64_t keys, conclave::Revision store_revision) {
   const conclave::Revision previous = export_revision(file.previous_start(64));
-  if (previous > store_revision) {
-    file.keep_previous("the store is at revision " + std::to_string(number(store_revision)) +
-                       ", but the file had revision " + std::to_string(number(previous)));
-  } else if (keys == 0 && file.previous_is_larger()) {
-    file.keep_previous("the export has no keys");
-  }
+  if (keep_if_store_lost_writes(file, number(previous), number(store_revision))) return;
+  if (keys == 0 && file.previous_is_larger()) file.keep_previous("the export has no keys");
 }
 
 void run_export(Context& context, const Arguments& arguments) {

@@ -83,10 +83,10 @@ void check_other_history(const std::string& name, const MetricsPage& metrics, Fi
   if (metrics.value("conclave_backup_store_is_empty") > 0) {
     out.push_back({Severity::kCritical, name + " has an empty store, but its backup directory holds " + backups,
                    "Check --data-dir, or restore a backup; see docs/operate/backup.md."});
-  } else if (saved > current) {
+  } else if (saved > current || metrics.value("conclave_backup_other_history_skipped") > 0) {
     out.push_back({Severity::kCritical,
-                   name + " is at revision " + rounded(current) + ", but its backup of another history has revision " +
-                       rounded(saved),
+                   name + (saved > current ? " is at revision " : " has jumped to revision ") + rounded(current) +
+                       ", but its backup of another history has revision " + rounded(saved),
                    "Writes are missing. Check --data-dir, or restore that backup. If this is intended, move it away."});
   } else {
     out.push_back(

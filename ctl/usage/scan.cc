@@ -95,6 +95,11 @@ class UsageScan {
     }
   }
 
+  bool is_readable(conclave::Revision revision) const {
+    const std::string key = options_.prefix.empty() ? std::string(1, '\0') : options_.prefix;
+    return client_.range({.key = key, .revision = revision, .count_only = true, .call = call()}).has_value();
+  }
+
   // Deletes are left out, because the client holds all events of one revision in memory.
   void replay_history() {
     conclave::Revision position{1};  // an empty store's revision
@@ -109,11 +114,13 @@ class UsageScan {
         continue;
       }
       const conclave::WatchBatch batch = std::move(next).or_throw();
-      if (batch.gap && (number(position) > 1 || batch.revision > revision_))
+      const bool skipped = batch.gap && number(position) > 1 && is_readable(batch.gap->after);  // by a recovery
+      if (batch.gap && !skipped && (number(position) > 1 || batch.revision > revision_))
         throw conclave::Exception({.code = conclave::Code::kOutOfRange});
       position = batch.revision;
       if (position > revision_) return;
-      if (batch.gap && position < revision_) read_keys(position, &UsageRow::stored);  // the compacted revision
+      if (batch.gap && !skipped && position < revision_)
+        read_keys(position, &UsageRow::stored);  // the compacted revision
       for (const conclave::Event& event : batch.events) count(event.kv, &UsageRow::stored);
     }
   }

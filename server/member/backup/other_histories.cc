@@ -23,6 +23,8 @@ OtherHistories::OtherHistories(const BackupDirectory& directory, Member& member,
                            "Backups in --backup-dir that belong to another history and are never deleted.")),
       revision_(metrics.level("conclave_backup_other_history_revision",
                               "Highest revision in this member's backups of another history.")),
+      skipped_(metrics.level("conclave_backup_other_history_skipped",
+                             "1 if a recovery has skipped that revision, so that the store lacks its writes.")),
       store_is_empty_(metrics.level("conclave_backup_store_is_empty",
                                     "1 if such backups exist and this store has never had a key, user or role.")) {}
 
@@ -41,7 +43,11 @@ void OtherHistories::refresh(Time now) {
   }
   if (files_.value() != static_cast<double>(*files)) {
     revision_.set(static_cast<double>(directory_.highest_other_revision()));
+    skipped_.set(0);
   }
+  // This stays set when a compaction removes the span.
+  const auto saved = static_cast<int64_t>(revision_.value());
+  if (const auto span = member_.reader()->next_skipped(saved); span && span->first <= saved) skipped_.set(1);
   files_.set(static_cast<double>(*files));
   store_is_empty_.set(is_empty ? 1 : 0);
 }

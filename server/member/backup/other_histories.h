@@ -20,6 +20,7 @@ class OtherHistories {
   Member& member_;
   metrics::Gauge& files_;
   metrics::Gauge& revision_;
+  metrics::Gauge& skipped_;
   metrics::Gauge& store_is_empty_;
   Time due_ = Time::max();
 };

@@ -1,0 +1,22 @@
+// Protects a saved file from a scheduled save of a cluster that has lost data.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "ctl/output/atomic_file.h"
+
+namespace ctl {
+
+// Keeps the previous contents of `file`, which have the revision `previous` (0: unknown), if the store may lack some
+// of them: its revision is lower, or has made the jump of a recovery. Returns whether it did.
+inline bool keep_if_store_lost_writes(const AtomicFile& file, std::int64_t previous, std::int64_t store) {
+  constexpr std::int64_t kRecoveryJumpMin = 1'000'000'000;
+  const bool recovered = previous > 0 && store - previous >= kRecoveryJumpMin;
+  if (previous <= store && !recovered) return false;
+  file.keep_previous(std::string(recovered ? "the store was recovered and is" : "the store is") + " at revision " +
+                     std::to_string(store) + ", but the file had revision " + std::to_string(previous));
+  return true;
+}
+
+}  // namespace ctl
