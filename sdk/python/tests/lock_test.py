@@ -127,6 +127,15 @@ def test_locks_work_again_after_the_session_is_lost(client, ctl):
         assert again.token > lock.token
 
 
+def test_a_forced_start_ends_the_session_because_writes_may_be_lost(server):
+    with Client(timeout=30, session_ttl=600) as client:
+        lock = client.lock("locks/a")
+        server.kill()
+        server.flags.append("--force-new-cluster")
+        server.start()
+        assert client.get(lock.key) and lock.wait_lost(30)
+
+
 def test_the_first_lock_waits_through_an_outage(server):
     server.kill()
     with ThreadPoolExecutor() as pool, Client(timeout=0.2) as client:
@@ -142,12 +151,15 @@ def test_the_first_lock_waits_through_an_outage(server):
 @pytest.mark.parametrize("in_cycle", [False, True])
 @pytest.mark.parametrize("acquire", [lambda c: c.lock("locks/a"), lambda c: c.campaign("locks/a", "me")])
 def test_a_dropped_hold_lasts_until_its_client_closes(client, other, acquire, in_cycle):
-    with pytest.warns(RuntimeWarning, match="stays held"):
+    def drop():
         owner = [acquire(client)]
         assert not owner[0].wait_lost(0)
         owner.append(owner if in_cycle else None)
         del owner
         gc.collect()
+
+    with pytest.warns(RuntimeWarning, match="stays held"):
+        drop()
     assert not client.mutex("locks/a").acquire(blocking=False)  # which would wait for a release in the background
     client.close()
     assert contenders(other) == 0
@@ -155,11 +167,10 @@ def test_a_dropped_hold_lasts_until_its_client_closes(client, other, acquire, in
 
 @pytest.mark.parametrize("block", [lambda c: c.lock("locks/a"), lambda c: c.mutex("locks/a")])
 def test_a_block_that_an_exit_stack_gives_up_stays_held(client, block):
-    with pytest.warns(RuntimeWarning, match="stays held"):
-        with ExitStack() as stack:
-            stack.enter_context(block(client))
+    with ExitStack() as stack:
+        stack.enter_context(block(client))
+        with pytest.warns(RuntimeWarning, match="stays held"):
             stack.pop_all()
-        gc.collect()
     assert not client.mutex("locks/a").acquire(blocking=False)
 
 

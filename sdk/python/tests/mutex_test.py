@@ -10,8 +10,6 @@ from contextlib import AsyncExitStack, ExitStack, contextmanager
 import pytest
 from conclave_sdk import AsyncClient, Client, Error, LockHeld, LockLost, Put
 
-from cluster import eventually
-
 
 def on_another_thread(function, *arguments):
     with ThreadPoolExecutor(1) as pool:

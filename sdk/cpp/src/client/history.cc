@@ -13,6 +13,7 @@ namespace conclave::inline v1::internal {
 namespace {
 // A client that reads from a lagging member asks no more often than this.
 constexpr std::chrono::seconds kAskEvery{1};
+constexpr std::int64_t kRecoveryJumpMin = 1'000'000'000;  // more than a cluster writes between two responses
 }  // namespace
 
 History::Known History::known() const {
@@ -64,8 +65,12 @@ void History::heard(Revision revision, const Known& when_sent, bool newest) {
     return replaced(revision, "the cluster was replaced by one with another history");
   }
   if (when_sent.epoch != last_.epoch) return;  // of a history that is over
-  if (number(revision) >= seen_) {
+  if (seen_was_current_ && number(revision) - seen_ >= kRecoveryJumpMin) {
+    replaced(revision, "the cluster was recovered and may have lost writes: its revision jumped from " +
+                           std::to_string(seen_) + " to " + std::to_string(number(revision)));
+  } else if (number(revision) >= seen_) {
     seen_ = number(revision);
+    seen_was_current_ = seen_was_current_ || newest;
   } else if (newest && number(revision) < when_sent.revision) {
     replaced(revision, "the history was replaced by an older one: revision " + std::to_string(when_sent.revision) +
                            " was seen, and now " + std::to_string(number(revision)) + " is the newest");

@@ -2,7 +2,8 @@
 //
 // A store that was restored from older data answers with revisions behind those seen before. So does a member that only
 // lags: an answer that is as new as the cluster decides, and is asked for if need be. Another cluster id means another
-// history without asking. Either way whoever listens is told once, and the epoch rises.
+// history without asking, and so does the revision jump of a recovery. Whoever listens is told once, and the epoch
+// rises.
 //
 // A restored store whose revision has passed all that was seen before anybody looked cannot be told from the old one.
 #pragma once
@@ -75,6 +76,7 @@ class History {
   Reset last_;
   std::optional<std::string> key_;  // unset until a watch or lock offers one
   bool key_confirmed_ = false;
+  bool seen_was_current_ = false;  // some response was as new as the cluster, so `seen_` is not from far in the past
   bool asking_ = false;
   TimePoint asked_at_{};
   std::vector<std::weak_ptr<ResetListener>> listeners_;

@@ -141,7 +141,8 @@ const std::vector<Fault>& table() {
        .cells = cells({kGoesOn, 0, 5}, {{{kAnew, 0, 5}, {kWatch, kInformer, kWatchOnly}}})},
       {.id = "Restored",
        .name = "The cluster is restored from older data",
-       .what = "The client detects the lower revision, unless it has received no response since the backup.",
+       .what = "The client detects that the revision has fallen or jumped, unless it has received no response since "
+               "the backup.",
        .ttl = std::chrono::seconds(6),
        .cells = cells({kGoesOn, 0, 10}, {{{kAnew, 0, 10}, {kWatch, kInformer, kWatchOnly}},
                                          {{kLost, 1, 0}, {kSession, kMutex, kC, kLockWaiter}},
