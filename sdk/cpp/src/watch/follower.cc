@@ -38,7 +38,7 @@ void Follower::start() {
     const MutexGuard lock(mutex_);
     if (phase_ == Phase::kEnded) return;
     const std::int64_t from = number(options_.ranges.front().from);
-    in_past_ = from > 1 && options_.past == Past::kListKeys;  // no key precedes revision 1
+    if (from > 1 && options_.past == Past::kListKeys) in_past_ = true;  // no key precedes revision 1
     from == 0 || in_past_ ? begin_listing(deferred) : watch(deferred);
   }
   run(deferred);
@@ -194,12 +194,12 @@ void Follower::on_response(std::uint64_t epoch, bool of_past, Result<Reply> repl
   {
     const MutexGuard lock(mutex_);
     if (phase_ == Phase::kEnded || core_->closed()) return;
-    if (of_past != in_past_) {  // start_after() came after the request
-      deferred.list = true;
-    } else if (in_past_ && epoch != epoch_) {  // the revision is of a replaced history; the watch reports the gap
+    const bool outdated = of_past != in_past_;       // start_after() came after the request
+    if (!outdated && in_past_ && epoch != epoch_) {  // the revision is of a replaced history; the watch reports the gap
       in_past_ = false;
       watch(deferred);
-    } else if (const Result<bool> complete = add_response(std::move(reply)); !complete) {
+    } else if (const Result<bool> complete = outdated ? Result<bool>(false) : add_response(std::move(reply));
+               !complete) {
       on_list_failed(deferred, complete.error());
     } else if (!*complete || core_->history().epoch() != epoch) {  // the response may be from the replaced history
       deferred.list = true;

@@ -38,7 +38,10 @@ void WatchCore::update_hub() { watch_hub(*core_).update(shared_from_this()); }
 
 void WatchCore::start() {
   core_->history().readable(options_.key, false);
-  core_->history().listen(weak_from_this(), epoch_);
+  std::unique_lock lock(mutex_);  // another thread's write may call start_after() already
+  const std::uint64_t epoch = epoch_;
+  lock.unlock();
+  core_->history().listen(weak_from_this(), epoch);
   change([](After& after) { after.wish = true; });
 }
 
