@@ -84,7 +84,9 @@ class Routes(ClusterTest):
 
     def test_forced_release_only_affects_the_named_holder(self):
         for name in ("first", "second"):
-            self.ctl("put", f"elections/e/{name.encode().hex()}", name, "--lease", self.ctl("lease", "grant", 600).split()[1])
+            lease = self.ctl("lease", "grant", 600).split()[1]
+            self.ctl("put", f"elections/e/{int(lease, 16):x}", name, "--lease", lease)
+        self.ctl("put", "elections/workers/1", "leased data", "--lease", lease)
         [election] = self.console.get("locks")["locks"]
         self.assertEqual((election["kind"], election["value"]), ("election", "first"))
         self.assertEqual([one["value"] for one in election["contenders"]], ["first", "second"])

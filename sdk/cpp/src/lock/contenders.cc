@@ -58,16 +58,21 @@ void mark_holders(std::vector<Contender>& queue, std::size_t limit) {
   }
 }
 
-bool is_data_key(const KeyValue& kv) {
-  const std::string_view id = std::string_view(kv.key).substr(kv.key.rfind('/') + 1);
-  return kv.lease == LeaseId{} || id.empty() || id.find_first_not_of("0123456789abcdefABCDEF-") != id.npos;
+bool ends_in_contender_id(std::string_view key) {
+  const std::string_view id = key.substr(key.rfind('/') + 1);
+  return !id.empty() && id.find_first_not_of("0123456789abcdefABCDEF-") == id.npos;
 }
 
+bool is_data_key(const KeyValue& kv) { return kv.lease == LeaseId{} || !ends_in_contender_id(kv.key); }
+
 Error blocked_by_data_key(const std::string& name, const KeyValue& kv) {
+  const std::string remedy = kv.key == name + "/limit" ? "a semaphore keeps its limit there; use another name"
+                             : name.starts_with("locks/")
+                                 ? "use a name with no data below it"
+                                 : "use a name with no data below it, such as " + quote_name("locks/" + name);
   return {.code = Code::kFailedPrecondition,
           .message = quote_name(name) + " is blocked by the data key " + quote_name(kv.key) +
-                     ": every key below the name counts as a holder; use a name with no data below it, such as " +
-                     quote_name("locks/" + name)};
+                     ": every key below the name counts as a holder; " + remedy};
 }
 
 std::optional<ContenderKey> parse_contender_key(const KeyValue& kv) {

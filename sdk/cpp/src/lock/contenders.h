@@ -25,6 +25,7 @@ Contender decode_contender(const KeyValue& kv);
 // Sets `holds` in a queue that is in the order of arrival. `limit` is that of a semaphore, otherwise 1.
 void mark_holders(std::vector<Contender>& queue, std::size_t limit);
 
+bool ends_in_contender_id(std::string_view key);  // hexadecimal digits and "-"
 // True for a key that no lock client would create: it has no lease, or its last path segment is not an ID.
 bool is_data_key(const KeyValue& kv);
 Error blocked_by_data_key(const std::string& name, const KeyValue& kv);

@@ -176,8 +176,8 @@ TEST_F(Contenders, ASemaphoresTimeoutNamesTheHolderAndNotReentrance) {
   const Semaphore semaphore(waiter.session(), "s", 1);
   const auto held = semaphore.acquire().or_throw();
   const Error late = waiter.time_out([&](const CallOptions& call) { return semaphore.acquire(call); });
-  EXPECT_EQ(late.message, "timed out waiting for a permit of \"s\": the oldest permit is held by " +
-                              to_string(Semaphore(one, "s", 1).contenders().or_throw().at(0)));
+  EXPECT_TRUE(contains(late.message, "timed out waiting for a permit of \"s\": the oldest permit is held by "));
+  EXPECT_TRUE(late.message.ends_with("(key \"" + held.key() + "\")")) << late.message;
 }
 
 TEST_F(Contenders, ExcludeEtcdctlInBothDirections) {

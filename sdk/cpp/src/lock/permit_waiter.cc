@@ -16,6 +16,12 @@ namespace {
 
 constexpr std::int64_t kHoldersListedFirst = 128;  // with more keys, their count often decides
 
+// etcd 3.7 omits all leases from a keys_only range, which leaves only the names to go by.
+auto data_key_test(const RangeResult& listed) {
+  const bool has_leases = std::ranges::any_of(listed.kvs, [](const KeyValue& kv) { return kv.lease != LeaseId{}; });
+  return [has_leases](const KeyValue& kv) { return has_leases ? is_data_key(kv) : !ends_in_contender_id(kv.key); };
+}
+
 class PermitWaiter final : public Waiter {
  public:
   PermitWaiter(Hold& hold, int limit)
@@ -34,9 +40,10 @@ class PermitWaiter final : public Waiter {
  private:
   enum class Step : std::uint8_t { kEnqueue, kStoreLimit, kRead };
 
-  // These are not keys_only, because etcd 3.7 then omits the leases.
-  Op read_all() const { return op::range({.key = hold_.name().range, .prefix = true}); }
-  Op read_some() const { return op::range({.key = hold_.name().range, .prefix = true, .limit = kHoldersListedFirst}); }
+  Op read_all() const { return op::range({.key = hold_.name().range, .prefix = true, .keys_only = true}); }
+  Op read_some() const {
+    return op::range({.key = hold_.name().range, .prefix = true, .limit = kHoldersListedFirst, .keys_only = true});
+  }
   Txn store_limit() const;
   Status on_limit_response(const TxnResult& result);
   Status advance(const TxnResult& result);
@@ -124,11 +131,12 @@ Result<Waiter::Next> PermitWaiter::on_response(const TxnResult& result) {
   const auto before = std::exchange(older_, {});
   const KeyValue* oldest = nullptr;
   const KeyValue* data = nullptr;
+  const auto is_data = data_key_test(**all);
   for (const KeyValue& kv : (*all)->kvs) {
     if (number(kv.create_revision) >= hold_.revision() || is_marker_key(kv)) continue;
     if (auto checked = check_not_below(hold_.name(), kv.key); !checked) return fail(std::move(checked.error()));
     older_.emplace(kv.key, number(kv.create_revision));
-    if (is_data_key(kv)) data = &kv;
+    if (is_data(kv)) data = &kv;
     if (oldest == nullptr || kv.create_revision < oldest->create_revision) oldest = &kv;
   }
   for (const auto& [key, created] : before) {
@@ -170,8 +178,8 @@ Task<Result<std::optional<Revision>>> PermitWaiter::find_room(Limit limit) {
     const auto holders = (*all)->count - std::ranges::count_if((*all)->kvs, is_marker_key);
     if (std::cmp_less(holders, limit_))
       co_return std::optional<Revision>(Revision{number(now->revision) + static_cast<std::int64_t>(limit_) - holders});
-    for (const KeyValue& kv : (*all)->kvs)
-      if (is_data_key(kv)) co_return fail(blocked_by_data_key(hold_.name().name, kv));
+    if (const auto data = std::ranges::find_if((*all)->kvs, data_key_test(**all)); data != (*all)->kvs.end())
+      co_return fail(blocked_by_data_key(hold_.name().name, *data));
     if (!(*all)->more) co_return std::optional<Revision>();
     read = Txn().then(read_all());
   }
