@@ -19,6 +19,9 @@ void unlocks_at_once(const conclave::Mutex& mutex) {
 void deregisters_at_once(conclave::Registry& registry) {
   registry.add({.service = "orders", .address = "10.0.0.7", .port = 8080}).or_throw();  // refused
 }
+void locks_under_a_session_that_ends(const conclave::Client& client) {
+  const conclave::Mutex mutex{conclave::Session::open(client).or_throw(), "x"};  // refused
+}
 void wants_a_ttl_in_milliseconds(const conclave::Client& client) {
   const conclave::Registry registry{client, {.ttl = 1500ms}};  // refused
 }

@@ -425,6 +425,7 @@ void start_completes_when_the_client_ends(const char* endpoint) {
     }
     conclave_session_free(session);
     if (!closes) check_failed(&pending);
+    CHECK(conclave_lock_held(lock) == !closes);  // the lock keeps its lease
     conclave_lock_free(lock);
     conclave_client_free(client);
     CHECK(told_times(popping.completions) == 1);  // by the time that the last handle is freed

@@ -16,8 +16,7 @@
 //   effect. When the client's last handle is freed, that _free runs the remaining callbacks. In a forked child, `done`
 //   runs inside the call.
 // - Arguments are copied, and handles may be freed while a call is pending; `done` still runs. Freeing a lock,
-//   leadership or presence releases it after its pending calls. Freeing a watch or view ends its waits, and so does
-//   freeing a session and all that it holds.
+//   leadership or presence releases it after its pending calls. Freeing a session, watch or view ends its waits.
 // - A client has at most 65,536 pending calls, and a session 32,768 pending acquisitions. Further calls complete
 //   with CONCLAVE_RESOURCE_EXHAUSTED.
 // - Calls that are pending at the same time may be applied in any order. Waiters for one lock keep their order.

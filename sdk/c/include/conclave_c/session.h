@@ -47,7 +47,7 @@ CONCLAVE_API conclave_code conclave_session_wait_ready(conclave_session* session
 CONCLAVE_API conclave_code conclave_session_close(conclave_session* session, int64_t timeout_ms, conclave_error* error);
 // Stops the keepalives and leaves the keys: they go when the lease expires.
 CONCLAVE_API void conclave_session_orphan(conclave_session* session);
-// Frees the handle; on_state is not called afterwards. The lease is revoked in the background once the session's locks,
+// Ends its waits; on_state is not called afterwards. The lease is revoked in the background once the session's locks,
 // leaderships and barrier places are freed too.
 CONCLAVE_API void conclave_session_free(conclave_session* session);
 

@@ -76,6 +76,7 @@ class [[nodiscard]] Presence {
 class DoubleBarrier {
  public:
   DoubleBarrier(const Session& session, std::string name, int count);  // 1 or more: enter gives kInvalidArgument else
+  DoubleBarrier(Session&&, std::string, int) = delete;                 // a temporary session would end at once
 
   // Waits until `count` have come, without limit unless `call` sets one; ends early with kAborted when the session is
   // lost. kResourceExhausted: so many have come already, and not all have left. If only some of them are still inside,

@@ -72,6 +72,7 @@ class [[nodiscard]] Leadership {
 class Election {
  public:
   Election(const Session& session, std::string name);
+  Election(Session&&, std::string) = delete;  // a temporary session would end at once
 
   // Waits until it is elected, without limit unless `call` sets one; ends early with kAborted when the session is lost
   // and has no `reopen`, or its key was removed. A wait that ends removes its key, in the background. Threads of one

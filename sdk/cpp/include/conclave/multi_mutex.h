@@ -70,6 +70,7 @@ class MultiMutex {
   // Sends nothing. A name that is given twice counts once. Locking returns kInvalidArgument if there are no names, more
   // than kNamesMax, or one below another (`a` and `a/b`).
   MultiMutex(const Session& session, std::vector<std::string> names);
+  MultiMutex(Session&&, std::vector<std::string>) = delete;  // a temporary session would end at once
 
   // Waits until it has all locks, without limit unless `call` sets one. The timeout covers all of them. While it waits
   // for one name, it holds the earlier ones. After an error it holds none; they are released in the background. The

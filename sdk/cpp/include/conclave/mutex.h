@@ -70,6 +70,7 @@ class [[nodiscard]] Lock {
 class Mutex {
  public:
   Mutex(const Session& session, std::string name);
+  Mutex(Session&&, std::string) = delete;  // a temporary session would end at once
 
   // Waits its turn, without limit unless `call` sets one; ends early with kAborted when the session is lost, unless it
   // has `reopen`: the wait then continues on the new lease. Threads of one session queue too, first come first served;

@@ -10,8 +10,8 @@
 // - A pending call does not keep the client running. When the client's last object is destroyed, that destructor runs
 //   the remaining handlers. In a forked child, `done` runs inside the call.
 // - Arguments are copied, and the object need not outlive the call. Destroying a Lock, MultiLock, Leadership or
-//   Presence releases it after its pending calls. Destroying a Watch, view or Candidate ends its waits, and so does
-//   destroying a Session and all that was made from it. Destroying a Registration ends the grace period of its drain.
+//   Presence releases it after its pending calls. Destroying a Session, Watch, view or Candidate ends its waits, and
+//   destroying a Registration ends the grace period of its drain.
 // - An exception from `done` is logged, and its result is destroyed.
 // - A client has at most 65,536 pending calls, and a session 32,768 pending acquisitions. Further calls complete
 //   with kResourceExhausted.

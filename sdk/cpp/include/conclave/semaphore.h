@@ -31,6 +31,7 @@ inline namespace v1 {
 class Semaphore {
  public:
   Semaphore(const Session& session, std::string name, int limit);  // 1 or more: acquire gives kInvalidArgument else
+  Semaphore(Session&&, std::string, int) = delete;                 // a temporary session would end at once
 
   // Waits its turn, without limit unless `call` sets one; ends early with kAborted when the session is lost and has no
   // `reopen`. One session may hold several permits. kFailedPrecondition: the name is used for another kind of lock,

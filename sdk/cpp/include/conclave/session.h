@@ -44,8 +44,8 @@ struct SessionOptions {
 class [[nodiscard]] Session {
  public:
   static Result<Session> open(const Client& client, SessionOptions options = {});
-  // Copies share the session, and so does everything that is made from it, such as a Mutex, Lock or Leadership. It ends
-  // when the last of these is destroyed, or when any copy is closed.
+  // Copies share the session, which ends when any of them is closed. Destroying the last copy ends its waits. The
+  // session itself then ends with the last Lock, MultiLock, Leadership or Presence that it has granted.
   Session(const Session&);
   Session& operator=(const Session&);
   Session(Session&&) noexcept;

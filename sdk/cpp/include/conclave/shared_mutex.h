@@ -27,6 +27,7 @@ inline namespace v1 {
 class SharedMutex {
  public:
   SharedMutex(const Session& session, std::string name);
+  SharedMutex(Session&&, std::string) = delete;  // a temporary session would end at once
 
   // Wait their turn, without limit unless `call` sets one; end early with kAborted when the session is lost and has no
   // `reopen`. Threads of one session are like any others: they share for reading, and exclude each other for writing. A

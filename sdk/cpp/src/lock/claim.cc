@@ -66,14 +66,17 @@ Task<Result<std::shared_ptr<SessionCore>>> live_session(const SessionSource& sou
 }
 
 Claim::Claim(const Session& session, Result<std::vector<LockSpec>> specs)
-    : handle_(Access::handle(session)), lifetime_(Access::lifetime(session)), specs_(std::move(specs)) {}
+    : handle_(Access::handle(session)),
+      source_(Access::source(session)),
+      lifetime_(Access::lifetime(session)),
+      specs_(std::move(specs)) {}
 
 Claim::Claim(const Session& session, LockSpec spec) : Claim(session, checked(std::move(spec))) {}
 
 Task<Result<Holds>> Claim::holds(Mode mode, Limit limit, std::string value) const {
   auto specs = specs_;
   if (specs) specs->front().value = std::move(value);
-  return run(lifetime_->source(), std::move(specs), mode, std::move(limit));
+  return run(source_, std::move(specs), mode, std::move(limit));
 }
 
 Task<Result<Holds>> Claim::run(std::shared_ptr<SessionSource> source, Result<std::vector<LockSpec>> specs, Mode mode,
@@ -85,16 +88,19 @@ Task<Result<Holds>> Claim::run(std::shared_ptr<SessionSource> source, Result<std
   if (!slot) co_return fail(slot.error());
 
   const TimePoint began_at = BootClock::now();
+  const AnyStop either{limit.stop, source->abandoned()};
   Result<Holds> holds;
   while (true) {
-    auto session = co_await live_session(*source, first, limit);
+    auto session = co_await live_session(*source, first, limit.with(either));
     if (!session) {
       holds = fail(std::move(session.error()));
       break;
     }
-    holds = co_await on_lease(*session, *specs, mode, limit);
+    holds = co_await on_lease(*session, *specs, mode, limit.with(either));
     if (holds || ((*session)->held() && !source->requeues_after(holds.error()))) break;
   }
+  if (!holds && holds.error().code == Code::kCancelled && source->abandoned().stop_requested() && !limit.stopped())
+    holds = fail(SessionLifetime::ended_error());
   source->core().metrics().waited(metric_kind(first.kind), metric_result(holds), BootClock::now() - began_at);
   co_return std::move(holds);
 }

@@ -23,8 +23,8 @@ constexpr std::size_t kAsyncAcquisitionsMax = 32768;  // per Session; leaves hal
 // Returns a live session, waiting for the replacement of a lost one.
 Task<Result<std::shared_ptr<SessionCore>>> live_session(const SessionSource& source, const LockSpec& spec, Limit limit);
 
-// If the session reopens, an acquisition starts again on the new lease. It keeps the session and the client alive,
-// and its tasks keep none of the three. Thread-safe.
+// If the session reopens, an acquisition starts again on the new lease. Its tasks keep neither this object nor the
+// client alive. Thread-safe.
 class Claim {
  public:
   // The names are acquired in the order of `specs`, which is not empty unless it is an error.
@@ -75,7 +75,8 @@ class Claim {
   }
 
   const std::shared_ptr<Handle> handle_;
-  const std::shared_ptr<SessionLifetime> lifetime_;
+  const std::shared_ptr<SessionSource> source_;
+  const std::weak_ptr<SessionLifetime> lifetime_;
   const Result<std::vector<LockSpec>> specs_;
 };
 

@@ -1,4 +1,4 @@
-// Locks and recipes that outlive every copy of their Session.
+// Locks that outlive every copy of their Session.
 #include <gtest/gtest.h>
 
 #include <future>
@@ -21,8 +21,7 @@ class LocalSession : public ::testing::Test {
   // Returns what `make` has made from a session that no longer has a copy.
   auto from_local_session(const auto& make, SessionOptions options = {.ttl = 600s}) {
     const Session session = Session::open(client, std::move(options)).or_throw();
-    lease = session.lease();
-    client.put("marker", "", {.lease = lease}).or_throw();
+    client.put("marker", "", {.lease = session.lease()}).or_throw();
     return make(session);
   }
 
@@ -38,7 +37,6 @@ class LocalSession : public ::testing::Test {
 
   testing::TestServer server;
   const Client client = server.client();
-  LeaseId lease{};
 };
 
 TEST_F(LocalSession, LivesAsLongAsEveryKindOfHold) {
@@ -52,14 +50,21 @@ TEST_F(LocalSession, LivesAsLongAsEveryKindOfHold) {
   expect_held_until_destroyed("presence", [](auto& s) { return DoubleBarrier(s, "i", 1).enter().or_throw(); });
 }
 
-TEST_F(LocalSession, LivesAsLongAsARecipe) {
-  {
-    const auto mutex = from_local_session([](auto& s) { return Mutex(s, "a"); });
-    const auto barrier = from_local_session([](auto& s) { return DoubleBarrier(s, "b", 1); });
-    EXPECT_TRUE(mutex.lock().or_throw().held());
-    EXPECT_TRUE(barrier.enter().or_throw().held());
-  }
-  EXPECT_TRUE(testing::keys_become(client, "marker", 0));
+TEST_F(LocalSession, EndsItsWaitsWithItsLastCopyEvenIfALockRemains) {
+  std::future<Result<Lock>> waiting;
+  std::promise<Result<Presence>> entering;
+  const Lock lock = from_local_session([&](auto& s) {
+    Lock first = Mutex(s, "a").lock().or_throw();
+    waiting = lock_async(Mutex(s, "a"));
+    nonblocking::enter(DoubleBarrier(s, "c", 2), {},
+                       [&entering](Result<Presence> result) { entering.set_value(std::move(result)); });
+    EXPECT_TRUE(testing::keys_become(client, "c/", 1));
+    return first;
+  });
+  EXPECT_EQ(waiting.get().error().code, Code::kAborted);
+  EXPECT_EQ(entering.get_future().get().error().code, Code::kAborted);
+  EXPECT_TRUE(testing::keys_become(client, "c/", 0));
+  EXPECT_TRUE(lock.held());
 }
 
 TEST_F(LocalSession, LivesUntilACommitInFlightHasEnded) {
@@ -81,7 +86,8 @@ TEST_F(LocalSession, EndsWithItsClientDespiteAPendingCall) {
     const Session session = Session::open(own, {.ttl = 600s}).or_throw();
     client.put("marker", "", {.lease = session.lease()}).or_throw();
     auto other = std::async(std::launch::async, [this] {
-      return DoubleBarrier(Session::open(client, {.ttl = 600s}).or_throw(), "b", 2).enter().or_throw();
+      const Session partner = Session::open(client, {.ttl = 600s}).or_throw();
+      return DoubleBarrier(partner, "b", 2).enter().or_throw();
     });
     Presence inside = DoubleBarrier(session, "b", 2).enter().or_throw();
     staying = other.get();

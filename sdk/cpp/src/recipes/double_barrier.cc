@@ -147,15 +147,18 @@ Task<Result<Presence>> enter_barrier(std::weak_ptr<Handle> client, std::weak_ptr
   SessionCore& session = **live;
   Holds own;
   Hold& hold = *own.emplace_back(spec.make_hold(*live, Turn()));
-  const AnyStop either{limit.stop, session.lost()};
+  const AnyStop ended{limit.stop, source->abandoned()};
+  const AnyStop either{ended.token(), session.lost()};
   Status arrived = co_await session.core().releases().wait(spec.name, limit.with(either));
   Result<Revision> opened;
-  if (arrived) opened = co_await enter_round(hold, count, limit);
+  if (arrived) opened = co_await enter_round(hold, count, limit.with(ended));
   const bool may_count = arrived && (opened || opened.error().outcome == Outcome::kMayHaveHappened);
   if (!opened) arrived = fail(std::move(opened.error()));
   if (hold.vanished().stop_requested()) arrived = hold.removed_by_others();
   Error error = Core::closed_error();
-  if (!arrived || !session.held()) {
+  if (!arrived && source->abandoned().stop_requested() && !limit.stopped()) {
+    error = SessionLifetime::ended_error();
+  } else if (!arrived || !session.held()) {
     error = co_await acquisition_error(session, spec, limit, arrived, std::string());
   } else if (auto handle = client.lock()) {
     auto lifetime = owner.lock();
@@ -186,18 +189,20 @@ class DoubleBarrier::Impl {
  public:
   Impl(const Session& session, std::string name, int count)
       : handle_(Access::handle(session)),
+        source_(Access::source(session)),
         lifetime_(Access::lifetime(session)),
         spec_{.name = std::move(name), .kind = internal::HoldKind::kPresence},
         count_(count) {}
 
   internal::Core& core() const { return *handle_->core(); }
   internal::Task<Result<Presence>> enter(const CallOptions& call) const {
-    return internal::enter_barrier(handle_, lifetime_, lifetime_->source(), spec_, count_, Limit::of(call));
+    return internal::enter_barrier(handle_, lifetime_, source_, spec_, count_, Limit::of(call));
   }
 
  private:
   const std::shared_ptr<internal::Handle> handle_;
-  const std::shared_ptr<internal::SessionLifetime> lifetime_;
+  const std::shared_ptr<internal::SessionSource> source_;
+  const std::weak_ptr<internal::SessionLifetime> lifetime_;
   const internal::LockSpec spec_;
   const int count_;
 };

@@ -64,7 +64,8 @@ concept Lockable = requires(M m) {
   m.unlock();
 };
 static_assert(!Lockable<Mutex>, "lock_guard would ignore a failed lock");
-static_assert(std::is_constructible_v<Mutex, Session, std::string>);
+static_assert(!std::is_constructible_v<Mutex, Session, std::string>, "a temporary session ends at once");
+static_assert(std::is_constructible_v<Mutex, Session&, std::string>);
 static_assert(!std::is_convertible_v<std::chrono::milliseconds, std::chrono::seconds>);
 static_assert(std::is_copy_constructible_v<Client>);
 static_assert(std::is_copy_constructible_v<Session> && !std::is_copy_constructible_v<Lock> &&

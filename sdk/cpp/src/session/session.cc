@@ -61,7 +61,9 @@ class Session::Impl {
   ~Impl() {
     // An inline handler must not start an on_state for which it would then wait on the timer thread.
     if (internal::HandlerQueue::in_bypass()) source->end_callbacks();
+    source->stop_reopening();
     lifetime = nullptr;
+    source->abandon();
     source->end_callbacks();  // even if a lock keeps the lease, because on_state may refer to the caller's variables
   }
   Impl(const Impl&) = delete;

@@ -9,8 +9,8 @@
 
 namespace conclave::inline v1::internal {
 
-// Shared by the copies of a Session, its recipes, and what they have granted. A waiting acquisition does not share it,
-// and neither does it keep the client running. Thread-safe; the destructor does not block.
+// Shared by the copies of a Session and the holds that it has granted. It does not keep the client running.
+// Thread-safe; the destructor does not block.
 class SessionLifetime {
  public:
   explicit SessionLifetime(std::shared_ptr<SessionSource> source);
@@ -18,10 +18,9 @@ class SessionLifetime {
   SessionLifetime(const SessionLifetime&) = delete;
   SessionLifetime& operator=(const SessionLifetime&) = delete;
 
-  const std::shared_ptr<SessionSource>& source() const { return source_; }
   void orphan();  // leaves the lease to expire
 
-  static Error ended_error();  // for a grant that arrives after the destruction
+  static Error ended_error();  // of an acquisition that outlasts the copies of its Session
 
  private:
   const std::shared_ptr<SessionSource> source_;

@@ -39,6 +39,9 @@ class SessionSource final : public SessionOwner, public std::enable_shared_from_
   bool requeues_after(const Error& error) const { return error.code == Code::kAborted && current().reopens; }
   // Stops reopening and returns the last session. Must be called before destruction.
   std::shared_ptr<SessionCore> stop_reopening();
+  // Ends the acquisitions, once the Session has no copy left.
+  void abandon() { abandoned_.request_stop(); }
+  std::stop_token abandoned() const { return abandoned_.get_token(); }
   void end_callbacks() { callbacks_->close(); }  // none runs or starts afterwards
 
   std::atomic<std::size_t>& async_acquisitions() { return async_acquisitions_; }  // how many are pending
@@ -55,6 +58,7 @@ class SessionSource final : public SessionOwner, public std::enable_shared_from_
   std::shared_ptr<SessionOpener> opener_;  // set by start()
   std::shared_ptr<SessionCore> first_;     // set by start()
   std::atomic<std::size_t> async_acquisitions_{0};
+  std::stop_source abandoned_;
 
   // Used on the timer thread only.
   Backoff backoff_;
