@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <future>
 #include <string>
 #include <thread>
 #include <vector>
@@ -89,10 +90,10 @@ TEST_F(DeletedKey, UnlockingIsNoLoss) {
 
 class LossWarnings : public ::testing::Test {
  protected:
-  // Closes the client, which delivers its log, and returns the sorted warnings that are not about a session.
+  // Returns the sorted warnings so far that are not about a session. The log is delivered in order, on another thread.
   std::vector<std::string> warnings() {
-    internal::Access::core(client).tuning().farewell = 1h;
-    client.close().or_throw();
+    internal::Access::core(client).log(LogLevel::kInfo, "end of the test");
+    delivered.get_future().wait();
     const internal::MutexGuard lock(mutex);
     std::ranges::sort(lines);
     return lines;
@@ -101,8 +102,10 @@ class LossWarnings : public ::testing::Test {
   void note(const LogLine& line) {
     const internal::MutexGuard lock(mutex);
     if (line.level == LogLevel::kWarning && line.text.starts_with("the ")) lines.emplace_back(line.text);
+    if (line.text == "end of the test") delivered.set_value();
   }
 
+  std::promise<void> delivered;
   internal::AnnotatedMutex mutex;
   std::vector<std::string> lines CONCLAVE_GUARDED_BY(mutex);
   testing::TestServer server;
