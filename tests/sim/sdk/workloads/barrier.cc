@@ -43,6 +43,7 @@ class BarrierWorkload final : public Workload {
     for (std::size_t history = 0; history < sim_.members->histories().size(); ++history) {
       std::vector<const CallRecord*> unused = holds_;
       std::erase_if(unused, [](const CallRecord* hold) {
+        if (hold->outcome == CallRecord::Outcome::kUnknown) return false;  // it may be applied once, with any protocol
         return !hold->identified || hold->outcome == CallRecord::Outcome::kNoEffect;
       });
       for (const Moment& creation : creations_) {
