@@ -437,6 +437,23 @@ TEST(ConfigAdoptionPermissions, AnInstanceThatCannotReportReloadsButTakesNoCanar
   EXPECT_EQ(warnings.count(), 3);
 }
 
+// No key changes when the permission is granted, and no watch has ended for the lack of it.
+TEST(ConfigAdoptionPermissions, AnInstanceTakesTheCanaryOnceItMayReadIt) {
+  const testing::AuthServer auth;
+  ReleaseWriter releases(auth.root, kPrefix);
+  releases.publish(mode("one"));
+  releases.start_canary(mode("two"));
+  testing::add_user(auth.root, "app",
+                    {{.access = AuthAccess::kRead, .range = AuthRange::prefix(kPrefix)},
+                     {.access = AuthAccess::kRead, .range = AuthRange::prefix(releases.keys().state())},
+                     {.access = AuthAccess::kReadWrite, .range = AuthRange::prefix(releases.keys().instances())}});
+  const Instance instance(Client::open(auth.options("app")).or_throw(), {.id = "app"});
+  EXPECT_EQ(instance.value(), "one");
+  auth.admin.grant_permission("app", {.access = AuthAccess::kRead, .range = AuthRange::prefix(releases.keys().base())})
+      .or_throw();
+  EXPECT_TRUE(reports(releases, "app", 2));
+}
+
 TEST(ConfigAdoptionPermissions, AnInstanceWithoutTheReleaseDataWaitsForChangesToSettle) {
   const testing::AuthServer auth;
   (void)auth.root.put(kModeKey, "first").or_throw();

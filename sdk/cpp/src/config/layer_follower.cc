@@ -9,6 +9,7 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr const char* kWithoutState = "; following the live keys without adoption reports or canaries";
+constexpr std::chrono::seconds kDeniedCanaryPause{2};
 
 Result<releases::Values> canary_values(const RangeResult& stored, const releases::CanaryRecord& canary) {
   const std::string subject = "the content of release " + std::to_string(canary.number);
@@ -191,6 +192,10 @@ Task<void> LayerFollower::publish(States states, Listing listing) {
       } else {
         warn_of_denial(layer);
         seen.state.reset();
+        // No event announces a new permission.
+        core_->loop().at(after(kDeniedCanaryPause), weak_call(this, [number](LayerFollower& self) {
+                           if (number == self.listings_) self.primary_->refresh();
+                         }));
       }
     } else {
       layer.canary = nullptr;
