@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/core.h"
+#include "conclave/barrier.h"
 #include "conclave/lease.h"
 #include "conclave/nonblocking.h"
 #include "sim/sdk/call.h"
@@ -160,6 +161,24 @@ TEST(Scenario, ASharedMutexHolderThatARestoreHasMadeAWaiterCannotCommit) {
 
 TEST(Scenario, ALeaderThatARestoreHasMadeAWaiterCannotCommit) {
   expect_fenced_after_restore<conclave::Leadership>(lock_mutex, campaign_for_lock);
+}
+
+// The response that reveals the restore is a success, and lost() fires only later, on another thread.
+TEST(Scenario, AParticipantOpensNoRoundAfterItsSessionIsLost) {
+  for (int writes = 1; writes <= 8; ++writes) {
+    play([writes](Simulation& sim, const Client& client) {
+      const Session session = long_session(client);
+      for (int i = 0; i < writes; ++i) ASSERT_TRUE(client.put("other", ""));  // varies the order of the threads
+      sim.members->back_up();
+      sim.members->restore(true);
+      sim.scheduler.run_for(1s);
+      const auto inside = conclave::DoubleBarrier(session, "b", 1).enter();
+      ASSERT_FALSE(inside);
+      EXPECT_EQ(inside.error().code, Code::kAborted);
+      sim.scheduler.run_for(1s);
+      EXPECT_TRUE(sim.history().changes("b/ready").empty());
+    });
+  }
 }
 
 // The other permit stays with an older key, which must not count as a predecessor.

@@ -98,6 +98,7 @@ Status Hold::aborted(const char* what) const { return fail(Code::kAborted, std::
 // A later Hold of the session may use the same key name. Each transaction therefore compares the key's create revision,
 // or creates the key only if it is missing.
 Task<Result<TxnResult>> Hold::run(const Txn& txn, Limit limit) {
+  if (!session_->held()) co_return fail(session_->loss_error());  // lost() stops `limit` only a little later
   Core& core = session_->core();
   if (!began_at_) {
     // In this order, the audit either finds the key in use, or has read it at a revision that is not adopted.
