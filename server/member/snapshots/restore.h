@@ -20,9 +20,9 @@ namespace member {
 struct Restoring {
   std::string file;
   bool check_hash = true;  // the SHA-256 at the end; a file from a data folder has none
-  // Added to the revision, and everything up to there is compacted: watches and caches that know later revisions of the
-  // old cluster hear that they have to begin anew. 0: neither. Unset: the first leader skips the old cluster's
-  // revisions (member/data/revision_jump.h), unless the snapshot is converted.
+  // Added to the revision. The history up to there is compacted, so clients that know later revisions of the old
+  // cluster reload. 0: neither happens. Unset: the first leader skips the old cluster's revisions
+  // (member/data/revision_jump.h), unless the snapshot is converted.
   std::optional<int64_t> bump_revision = std::nullopt;
   // If set, the validated contents of `file`, which is in another format.
   std::shared_ptr<snapshot::Source> converted = nullptr;

@@ -1,9 +1,8 @@
 // Whether the cluster still has the history that this client has seen.
 //
-// A store that was restored from older data answers with revisions behind those seen before. So does a member that only
-// lags: an answer that is as new as the cluster decides, and is asked for if need be. Another cluster id means another
-// history without asking, and so does the revision jump of a recovery. Whoever listens is told once, and the epoch
-// rises.
+// A store that was restored from older data responds with lower revisions than the client has seen. So does a lagging
+// member, so a linearizable response decides, and one is requested if necessary. A different cluster ID or the revision
+// jump of a recovery needs no such request. In each case, the listeners are notified once and the epoch rises.
 //
 // A restored store whose revision has passed all that was seen before anybody looked cannot be told from the old one.
 #pragma once
