@@ -46,9 +46,8 @@ def test_ctrl_c_ends_a_call_to_a_frozen_member(script, server):
     assert finishes(process, -signal.SIGINT)[1].rstrip().endswith("KeyboardInterrupt")
 
 
-def test_ctrl_c_at_any_line_of_a_call_raises_nothing_else_and_leaves_no_lock(script):
-    process = script("""
-        import itertools
+INTERRUPT_AT = """
+        import itertools, warnings
         def interrupt_at(line):
             lines = itertools.count()
             def trace(frame, event, argument):
@@ -56,6 +55,11 @@ def test_ctrl_c_at_any_line_of_a_call_raises_nothing_else_and_leaves_no_lock(scr
                     raise KeyboardInterrupt
                 return trace
             sys.settrace(trace)
+"""
+
+
+def test_ctrl_c_at_any_line_of_a_call_raises_nothing_else_and_leaves_no_lock(script):
+    process = script(INTERRUPT_AT + """
         for line in itertools.count():
             try:
                 interrupt_at(line)
@@ -70,15 +74,7 @@ def test_ctrl_c_at_any_line_of_a_call_raises_nothing_else_and_leaves_no_lock(scr
 
 
 def test_ctrl_c_at_any_line_of_a_block_leaves_no_lock(script):
-    process = script("""
-        import itertools, warnings
-        def interrupt_at(line):
-            lines = itertools.count()
-            def trace(frame, event, argument):
-                if event == "line" and next(lines) == line:
-                    raise KeyboardInterrupt
-                return trace
-            sys.settrace(trace)
+    process = script(INTERRUPT_AT + """
         warnings.filterwarnings("ignore", "the Lock acquired here was released")
         for line in itertools.count():
             mutex = client.mutex("a")
