@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -78,7 +79,9 @@ void campaign_for_lock(const Session& session, conclave::Completion<conclave::Le
 struct RestoreCase {
   bool retried = false;                 // the commit is sent before the restore, and its response is lost
   bool unlocks = false;                 // with commit_and_unlock
-  bool loses_enqueue_response = false;  // and both predecessors leave before the request is repeated
+  bool shared = false;                  // a read lock or permit, whose first commit waits for its marker
+  bool first_commit = false;            // the holder has not committed before the restore
+  bool loses_enqueue_response = false;  // and all keys ahead leave before the request is repeated
 };
 
 template <class Handle>
@@ -90,14 +93,15 @@ conclave::Result<conclave::TxnResult> commit_under(Handle& handle, const char* v
   return handle.commit(txn);
 }
 
-// The backup has two keys ahead of the holder's. The second is gone again when the commit arrives. The restore shows
+// The backup has nine keys ahead of the holder's. Only the oldest is left when the commit arrives. The restore shows
 // neither a new cluster ID nor a lower revision, so the client cannot win a race by noticing it first.
 template <class Handle>
 void restore_into_queue(Simulation& sim, const Client& client, const Acquire<Lock>& ahead, const Acquire<Handle>& own,
                         const RestoreCase& how) {
   Queued<Lock> oldest(sim, long_session(client), ahead);
   Lock first = oldest.await().or_throw();
-  Queued<Lock> second(sim, long_session(client), ahead);
+  std::deque<Queued<Lock>> between;
+  while (between.size() < 8) between.emplace_back(sim, long_session(client), ahead);
   const Session session = long_session(client);
   if (how.loses_enqueue_response) sim.network.lose_next_response();
   Queued<Handle> last(sim, session, own);
@@ -105,11 +109,14 @@ void restore_into_queue(Simulation& sim, const Client& client, const Acquire<Loc
 
   const std::string first_key = first.key();
   ASSERT_TRUE(first.unlock());
-  Lock between = second.await().or_throw();
-  const std::string second_key = between.key();
-  ASSERT_TRUE(between.unlock());
+  std::vector<std::string> departed;
+  for (Queued<Lock>& waiter : between) {
+    Lock lock = waiter.await().or_throw();
+    departed.push_back(lock.key());
+    ASSERT_TRUE(lock.unlock());
+  }
   Handle held = last.await().or_throw();
-  if (!how.retried) {
+  if (!how.first_commit) {
     ASSERT_TRUE(commit_under(held, "before", false));
   }
 
@@ -117,8 +124,9 @@ void restore_into_queue(Simulation& sim, const Client& client, const Acquire<Loc
     sim.network.hold_requests(0, true);
     sim.members->restore(false);
   });
-  sim.after(1s, [&sim, second_key] {
-    for (int i = 0; i < 10; ++i) sim.members->write({{second_key}});
+  sim.after(1s, [&sim, departed] {
+    for (const std::string& key : departed) sim.members->write({{key}});
+    for (int i = 0; i < 10; ++i) sim.members->write({{"other", ""}});
   });
   sim.after(1500ms, [&sim] { sim.network.hold_requests(0, false); });
   if (how.retried) {
@@ -131,22 +139,32 @@ void restore_into_queue(Simulation& sim, const Client& client, const Acquire<Loc
   ASSERT_NE(sim.history().find(first_key, sim.history().revision()), nullptr);
   EXPECT_TRUE(sim.history().changes("data").empty());
   ASSERT_FALSE(done);
-  EXPECT_EQ(done.error().outcome == conclave::Outcome::kMayHaveHappened, how.retried) << to_string(done.error());
-  if (how.retried) return;
+  const bool uncertain = how.retried && !(how.shared && how.first_commit);
+  EXPECT_EQ(done.error().outcome == conclave::Outcome::kMayHaveHappened, uncertain) << to_string(done.error());
+  if (uncertain) return;
   EXPECT_EQ(done.error().code, Code::kAborted);
   EXPECT_TRUE(held.lost().stop_requested());
 }
 
-template <class Handle>
-void expect_fenced_after_restore(const Acquire<Lock>& ahead, const Acquire<Handle>& own) {
+void for_each_restore_case(bool shared, const std::function<void(Simulation&, const Client&, RestoreCase)>& scenario) {
   for (const bool retried : {true, false}) {
     for (const bool unlocks : {false, true}) {
-      SCOPED_TRACE(std::string(retried ? "retried " : "") + (unlocks ? "commit_and_unlock" : "commit"));
-      play([&](Simulation& sim, const Client& client) {
-        restore_into_queue(sim, client, ahead, own, {.retried = retried, .unlocks = unlocks});
-      });
+      for (const bool first : {false, true}) {
+        SCOPED_TRACE(std::string(retried ? "retried " : "") + (first ? "first " : "") +
+                     (unlocks ? "commit_and_unlock" : "commit"));
+        play([&](Simulation& sim, const Client& client) {
+          scenario(sim, client, {.retried = retried, .unlocks = unlocks, .shared = shared, .first_commit = first});
+        });
+      }
     }
   }
+}
+
+template <class Handle>
+void expect_fenced_after_restore(const Acquire<Lock>& ahead, const Acquire<Handle>& own, bool shared = false) {
+  for_each_restore_case(shared, [&](Simulation& sim, const Client& client, RestoreCase how) {
+    restore_into_queue(sim, client, ahead, own, how);
+  });
 }
 
 TEST(Scenario, AMutexHolderThatARestoreHasMadeAWaiterCannotCommit) {
@@ -156,7 +174,7 @@ TEST(Scenario, AMutexHolderThatARestoreHasMadeAWaiterCannotCommit) {
 
 TEST(Scenario, ASharedMutexHolderThatARestoreHasMadeAWaiterCannotCommit) {
   expect_fenced_after_restore<Lock>(lock_writer, lock_writer);
-  expect_fenced_after_restore<Lock>(lock_writer, lock_reader);
+  expect_fenced_after_restore<Lock>(lock_writer, lock_reader, true);
 }
 
 TEST(Scenario, ALeaderThatARestoreHasMadeAWaiterCannotCommit) {
@@ -181,19 +199,19 @@ TEST(Scenario, AParticipantOpensNoRoundAfterItsSessionIsLost) {
   }
 }
 
-// The other permit stays with an older key, which must not count as a predecessor.
+// The other permit stays with an older key, which must not block the commit before the restore.
 TEST(Scenario, APermitHolderThatARestoreHasMadeAWaiterCannotCommit) {
-  for (const RestoreCase& how :
-       {RestoreCase{.retried = true}, RestoreCase{.unlocks = true}, RestoreCase{.loses_enqueue_response = true}}) {
-    play([&how](Simulation& sim, const Client& client) {
+  for (const bool loses_enqueue_response : {false, true}) {
+    for_each_restore_case(true, [=](Simulation& sim, const Client& client, RestoreCase how) {
       const Session session = long_session(client);
       const Lock other = conclave::Semaphore(session, "lock", 2).acquire().or_throw();
+      how.loses_enqueue_response = loses_enqueue_response;
       restore_into_queue<Lock>(sim, client, take_one_of_two_permits, take_one_of_two_permits, how);
     });
   }
 }
 
-TEST(Scenario, AHolderKnowsThePredecessorsThatALostResponseListed) {
+TEST(Scenario, AHolderThatNeverSawTheKeysAheadCannotCommitBehindThem) {
   play([](Simulation& sim, const Client& client) {
     restore_into_queue<Lock>(sim, client, lock_mutex, lock_mutex, {.loses_enqueue_response = true});
   });

@@ -20,9 +20,11 @@ Time settle_time_max(const Plan& plan) {
   return plan.has(Fault::kRestore) && plan.restore_keeps_cluster_id ? 200s : 50s;
 }
 
-// A marker, witness or receipt. Both protocols write the guards of a priority queue, one for each priority.
+// A marker, witness or receipt. Both protocols write the guards of a priority queue, one for each priority, and the
+// markers of readers and permit holders that had to wait.
 bool is_fallback_key(const std::string& key) {
-  return key.ends_with("--0") || (key.starts_with("__") && !key.starts_with("__priorities/0"));
+  const bool shared = key.find("/read/") != std::string::npos || key.find("/holders/") != std::string::npos;
+  return (key.ends_with("--0") && !shared) || (key.starts_with("__") && !key.starts_with("__priorities/0"));
 }
 
 class Run {

@@ -45,8 +45,11 @@ TABLE = [
     Mutation("session_shares_its_token", "a blocked callback on Session::lost() delays the locks' lost()", SDK, [
         (SRC + "session/session.cc", "impl_->session()->lost_for_application()", "impl_->session()->lost()"),
     ]),
-    Mutation("fence_ignores_predecessors", "a holder that a restore has made a waiter commits", SCENARIOS, [
-        (SRC + "lock/hold.cc", "  predecessors_.push_back(std::move(predecessor));\n", ""),
+    Mutation("fence_ignores_older_keys", "a holder that a restore has made a waiter commits", SCENARIOS, [
+        (SRC + "lock/grant_proof.cc", "  for (const Compare& oldest : oldest_) txn.when(oldest);\n", ""),
+    ]),
+    Mutation("marker_ignores_older_keys", "a reader that a restore has made a waiter commits for the first time", SCENARIOS, [
+        (SRC + "lock/grant_proof.cc", ">= shared_->limit", "< 0"),
     ]),
     Mutation("earlier_names_not_confirmed", "a MultiMutex is granted without a name that it lost while it waited", SCENARIOS, [
         (SRC + "lock/claim.cc", "  if (holds.size() == 1 || BootClock::now() < confirm_after) co_return",

@@ -43,7 +43,7 @@ MarkedWriter::MarkedWriter(const Holds& holds)
     : FencedWriter(holds),
       existed_at_(Revision{holds.front()->verified()}),
       own_{.key = first_.marker,
-           .version = first_.marker == first_.key ? 1 : 0,
+           .version = first_.marker == first_.key || proof_.has_marker() ? 1 : 0,
            .value = holds.front()->value(),
            .settled = true} {}
 
@@ -80,7 +80,7 @@ Task<Result<FencedWriter::Final>> MarkedWriter::commit_final(const Txn& txn, Lim
   Core& core = session_->core();
   const Txn writes = final_writes(txn);
   Txn request = fenced(writes);
-  if (keys_.size() > 1 || !predecessors_.empty()) {
+  if (keys_.size() > 1 || !proof_.empty()) {
     for (const LockKey& key : keys_) request.otherwise(op::get(key.key));
   }
   if (core.secrets() != nullptr && has_writes(txn)) {  // only with a password or TLS can there be a user
@@ -97,7 +97,7 @@ Task<Result<FencedWriter::Final>> MarkedWriter::commit_final(const Txn& txn, Lim
     } else if (sent->uncertain && intact == 0) {
       result = co_await resolve_final(writes, limit);
     } else if (sent->uncertain && intact == keys_.size()) {
-      result = fail(unresolved(key_gone_));  // a predecessor is back; a late copy can be applied once it has left
+      result = fail(unresolved(key_gone_));  // an older key is back; a late copy can be applied once it has left
     }
     if (!result) co_return fail(std::move(result.error()));
     const bool witnessed = !always_puts(result->succeeded ? txn.then_ops() : txn.otherwise_ops());
@@ -220,7 +220,7 @@ Task<Result<TxnResult>> MarkedWriter::apply(CommitMarker& marker, const Write& w
     if (intact < keys_.size()) gone_ = true;
     std::optional<KeyValue> stored = key_in(sent->result, keys_.size());
     if (intact == keys_.size() && stored->version == marker.version) {
-      gone_ = true;  // a predecessor is back; a late copy can be applied once it has left
+      gone_ = true;  // an older key is back; a late copy can be applied once it has left
       co_return abandon(marker, sent->uncertain ? unresolved(key_gone_) : key_gone_);
     }
     if (intact == 0 && (&marker == &own_ || stored->version == 0))

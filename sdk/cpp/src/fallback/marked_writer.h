@@ -73,7 +73,7 @@ class MarkedWriter final : public FencedWriter {
   Task<Result<KeyValue>> read_before(const std::string& key, Revision revision, Limit limit) const;
 
   std::atomic<Revision> existed_at_;
-  // A response has shown that a key is missing, a predecessor is back or the holder's marker is spent. That marker
+  // A response has shown that a key is missing, the proof has failed or the holder's marker is spent. That marker
   // then identifies no commit, so no further write is sent.
   std::atomic<bool> gone_{false};
   CommitMarker own_;  // belongs to the caller that is first in `turns_`

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "client/calls/kv_tasks.h"
 #include "client/calls/waits.h"
 #include "lock/holder_lookup.h"
 #include "lock/waiter.h"
@@ -28,24 +27,12 @@ Task<Result<Waiter::Next>> watch_for_turn(Waiter& waiter, Hold& hold, const Limi
   }
 }
 
-// The lost response to the key's creation listed the keys ahead of it, and some may have left since. The acquisition
-// continues without them if the read fails, as after a compaction.
-Task<void> recall_predecessors(Waiter& waiter, Hold& hold, const Limit& limit) {
-  RangeOptions ahead = oldest_key(hold.name().range);
-  ahead.limit = kPredecessorsMax;
-  ahead.revision = Revision{hold.revision() - 1};
-  const auto found = co_await read_range(hold.session().core(), ahead, limit, Purpose::kRecipe);
-  if (found) waiter.note_predecessors(found->kvs);
-}
-
 Task<Status> drive_waiter(Waiter& waiter, Hold& hold, HolderLookup& holder, Limit limit, std::function<void()> queued) {
   Result<Waiter::Next> next = Waiter::Next::kRequest;
   while (next == Waiter::Next::kRequest) {
-    const bool creates = hold.revision() == 0;
     auto result = co_await hold.run(waiter.request(), limit);
     next = result ? waiter.on_response(*result) : fail(std::move(result.error()));
     if (next && queued && hold.revision() != 0) std::exchange(queued, nullptr)();
-    if (next && creates && hold.verified() > hold.revision()) co_await recall_predecessors(waiter, hold, limit);
     if (next != Waiter::Next::kWatch) continue;
     holder.schedule();
     next = co_await watch_for_turn(waiter, hold, limit);
@@ -88,7 +75,7 @@ Task<Result<std::unique_ptr<Hold>>> acquire_hold(std::shared_ptr<SessionCore> se
     blocker = holder.describe_local_wait();
   } else {
     hold = spec.make_hold(session, spec.shares_key() ? std::move(*turn) : Turn());
-    const auto waiter = make_waiter(spec, *hold);
+    const auto waiter = make_waiter(*hold);
     acquired = co_await drive_waiter(*waiter, *hold, holder, limit.with(either), std::move(queued));
     if (acquired && session->held()) co_return std::move(hold);
     blocker = holder.describe(waiter->blocker());
@@ -105,7 +92,7 @@ Task<Result<std::unique_ptr<Hold>>> try_hold(std::shared_ptr<SessionCore> sessio
     std::optional<Turn> turn = spec.shares_key() ? session->queue().try_enter(spec.name) : Turn();
     if (!turn) co_return std::unique_ptr<Hold>();
     auto hold = spec.make_hold(session, std::move(*turn));
-    const auto waiter = make_waiter(spec, *hold);
+    const auto waiter = make_waiter(*hold);
     auto acquired = co_await waiter->try_acquire(limit.with(either));
     if (acquired && session->held()) co_return *acquired ? std::move(hold) : nullptr;
     if (!acquired) tried = fail(std::move(acquired.error()));

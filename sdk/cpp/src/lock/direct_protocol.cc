@@ -35,6 +35,7 @@ class DirectWriter final : public FencedWriter {
     Txn request = fenced(Txn());
     request.then(op::txn(txn));
     for (const LockKey& key : keys_) request.then(op::del(key.key));
+    if (proof_.has_marker()) request.then(op::del(first_.marker));
     auto sent = co_await commit_directly(session_->core(), request, limit);
     if (!sent && addition_may_cause(sent.error())) co_return co_await commit_only(txn, limit);
     if (!sent) co_return fail(std::move(sent.error()));

@@ -11,9 +11,17 @@ namespace conclave::inline v1::internal {
 FencedWriter::FencedWriter(const Holds& holds)
     : session_(holds.front()->session().shared_from_this()),
       keys_(keys_of(holds)),
-      key_gone_(holds.front()->aborted("was lost: its key is gone").error()) {
-  for (const auto& hold : holds)
-    predecessors_.insert(predecessors_.end(), hold->predecessors().begin(), hold->predecessors().end());
+      proof_(holds),
+      key_gone_(holds.front()->aborted("was lost: its key is gone").error()) {}
+
+Task<Status> FencedWriter::prepare(Limit limit) {
+  if (proof_.complete()) co_return Status();
+  if (!session_->held()) co_return fail(session_->loss_error());
+  const Txn request = proof_.request();
+  auto sent = co_await commit_repeatable(session_->core(), request, limit);
+  if (sent) co_return proof_.on_response(sent->result) ? Status() : fail(key_gone_);
+  sent.error().outcome = usual_outcome(sent.error().code);  // the caller's transaction was not sent
+  co_return fail(std::move(sent.error()));
 }
 
 Txn FencedWriter::with_tokens(Txn txn) const {
@@ -21,11 +29,7 @@ Txn FencedWriter::with_tokens(Txn txn) const {
   return txn;
 }
 
-Txn FencedWriter::fenced(Txn txn) const {
-  txn = with_tokens(std::move(txn));
-  for (const Predecessor& earlier : predecessors_) txn.when(compare::create_revision(earlier.key) != earlier.created);
-  return txn;
-}
+Txn FencedWriter::fenced(Txn txn) const { return proof_.added_to(with_tokens(std::move(txn))); }
 
 Task<Result<TxnResult>> FencedWriter::send_fenced(const Txn& txn, Limit limit, Purpose purpose) const {
   if (!session_->held()) co_return fail(session_->loss_error());
@@ -35,7 +39,7 @@ Task<Result<TxnResult>> FencedWriter::send_fenced(const Txn& txn, Limit limit, P
   if (!has_writes(txn)) body.otherwise(op::range({.key = first_.key, .count_only = true}));
   Txn request = fenced(body);
   auto sent = co_await commit_txn(session_->core(), request, Effect::kOnce, limit, purpose);
-  if (!sent && !predecessors_.empty() && addition_may_cause(sent.error())) {
+  if (!sent && !proof_.empty() && addition_may_cause(sent.error())) {
     request = with_tokens(body);
     sent = co_await commit_txn(session_->core(), request, Effect::kOnce, limit, purpose);
   }

@@ -1,5 +1,5 @@
 // The writes of a lock holder or leader. Each is applied exactly once, and only while all the holder's keys exist and
-// its predecessors do not. A WriteProtocol creates the implementation.
+// its GrantProof holds. A WriteProtocol creates the implementation.
 #pragma once
 
 #include <memory>
@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "lock/grant_proof.h"
 #include "lock/hold.h"
 #include "runtime/local_queue.h"
 
@@ -17,6 +18,8 @@ class FencedWriter {
  public:
   explicit FencedWriter(const Holds& holds);
   virtual ~FencedWriter() = default;
+
+  Task<Status> prepare(Limit limit);  // must succeed before commit() and commit_final()
 
   virtual Task<Result<TxnResult>> commit(const Txn& txn, Limit limit) = 0;
   virtual Task<Status> proclaim(const std::string& value, Limit limit) = 0;  // applied in the order of the calls
@@ -35,8 +38,8 @@ class FencedWriter {
 
  protected:
   Txn with_tokens(Txn txn) const;  // adds the compares of all tokens
-  Txn fenced(Txn txn) const;       // adds those, and the compares of all predecessors
-  // Sends `txn` behind those compares, with no other write. Omits the predecessors if they leave no room for it.
+  Txn fenced(Txn txn) const;       // adds those, and the compares of the proof
+  // Sends `txn` behind those compares, with no other write. Omits the proof if it leaves no room for it.
   Task<Result<TxnResult>> send_fenced(const Txn& txn, Limit limit, Purpose purpose) const;
   Task<Result<Final>> commit_only(const Txn& txn, Limit limit);
   Task<Status> await_turn(const Turn& turn, Limit limit) const;
@@ -49,7 +52,7 @@ class FencedWriter {
   const std::shared_ptr<SessionCore> session_;
   const std::vector<LockKey> keys_;
   const LockKey& first_ = keys_.front();
-  std::vector<Predecessor> predecessors_;  // of all keys; set by the constructor
+  GrantProof proof_;
   const Error key_gone_;
   LocalQueue turns_;
 };

@@ -4,6 +4,16 @@
 
 namespace conclave::inline v1::internal {
 
+namespace {
+
+Task<Result<FencedWriter::Final>> commit_final_when_ready(FencedWriter& writer, const Txn& txn, const Limit& limit) {
+  Status ready = co_await writer.prepare(limit);
+  if (!ready) co_return fail(std::move(ready.error()));
+  co_return co_await writer.commit_final(txn, limit);
+}
+
+}  // namespace
+
 HeldKeys::HeldKeys(std::shared_ptr<SessionLifetime> session, Holds holds)
     : session_(std::move(session)),
       keys_(keys_of(holds)),
@@ -21,6 +31,8 @@ HeldKeys::~HeldKeys() { finish_release(); }
 
 Task<Result<TxnResult>> HeldKeys::commit_while_held(Txn txn, Limit limit) {
   if (released_) co_return fail(released_error_);
+  Status ready = co_await writer_->prepare(limit);
+  if (!ready) co_return fail(std::move(ready.error()));
   co_return co_await writer_->commit(txn, limit);
 }
 
@@ -52,7 +64,7 @@ Task<Result<TxnResult>> HeldKeys::commit_and_release(Txn txn, const CallOptions&
 Task<Result<TxnResult>> HeldKeys::commit_final(Releasing releasing, Txn txn, Limit limit) {
   if (!releasing) co_return fail(std::move(releasing.error()));
   if (writer_->may_leave_witness(txn)) holds_.front()->expect_witness();
-  auto done = co_await writer_->commit_final(txn, limit);
+  auto done = co_await commit_final_when_ready(*writer_, txn, limit);
   if (!done && done.error().outcome != Outcome::kMayHaveHappened) {
     if (done.error().code == Code::kAborted) drop_holds();  // the session's next caller gets its turn
     co_return fail(std::move(done.error()));

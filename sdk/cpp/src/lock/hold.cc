@@ -80,11 +80,12 @@ std::vector<LockKey> keys_of(const Holds& holds) {
   return keys;
 }
 
-Hold::Hold(std::shared_ptr<SessionCore> session, LockName name, Turn turn, HoldKind kind, std::string value)
+Hold::Hold(std::shared_ptr<SessionCore> session, LockName name, Turn turn, HoldKind kind, int limit, std::string value)
     : session_(std::move(session)),
       name_(std::move(name)),
       turn_(std::move(turn)),
       kind_(kind),
+      limit_(limit),
       value_(std::move(value)) {}
 
 Hold::~Hold() {
@@ -148,12 +149,6 @@ Task<Result<bool>> Hold::remove_if(const Txn& txn, Limit limit) {
   co_return removed_;
 }
 
-void Hold::add_predecessor(Predecessor predecessor) {
-  std::erase(predecessors_, predecessor);
-  if (std::ssize(predecessors_) == kPredecessorsMax) predecessors_.erase(predecessors_.begin());
-  predecessors_.push_back(std::move(predecessor));
-}
-
 Status Hold::removed_by_others() {
   removed_ = true;
   session_->check_now();  // most likely its lease is gone
@@ -161,7 +156,8 @@ Status Hold::removed_by_others() {
 }
 
 LockKey Hold::lock_key() const {
-  const bool separate_marker = witness_ || kind_ == HoldKind::kWriteLock || kind_ == HoldKind::kReadLock;
+  const bool separate_marker = witness_ || kind_ == HoldKind::kWriteLock || kind_ == HoldKind::kReadLock ||
+                               (kind_ == HoldKind::kPermit && waited());
   return {.name = name_.name,
           .key = name_.key,
           .marker = separate_marker ? marker_key(name_.key) : name_.key,

@@ -44,16 +44,6 @@ Status check_not_below(const LockName& name, const std::string& key);
 // The key that operation `index` of a transaction read. A missing key has version 0.
 KeyValue key_in(const TxnResult& result, std::size_t index);
 
-// A key that had to leave the queue before a hold's turn came. A restore can bring it back and keep the hold's own key,
-// which is then a waiter's again.
-struct Predecessor {
-  std::string key;
-  std::int64_t created = 0;
-
-  bool operator==(const Predecessor&) const = default;
-};
-constexpr std::int64_t kPredecessorsMax = 4;  // per hold, because each adds a compare to every commit
-
 class Hold;
 using Holds = std::vector<std::unique_ptr<Hold>>;
 
@@ -61,7 +51,7 @@ using Holds = std::vector<std::unique_ptr<Hold>>;
 // for certain, or the session is over.
 class Hold {
  public:
-  Hold(std::shared_ptr<SessionCore> session, LockName name, Turn turn, HoldKind kind, std::string value);
+  Hold(std::shared_ptr<SessionCore> session, LockName name, Turn turn, HoldKind kind, int limit, std::string value);
   ~Hold();  // removes the key in the background
   Hold(const Hold&) = delete;
   Hold& operator=(const Hold&) = delete;
@@ -76,9 +66,8 @@ class Hold {
   // late request of an earlier Hold, or is a released key that a restore brought back.
   bool owns(const KeyValue& found) const;
   void existed_at(Revision revision) { verified_ = number(revision); }
-  // Call only for a key that is gone by the time of the grant. Keeps the latest kPredecessorsMax.
-  void add_predecessor(Predecessor predecessor);
-  const std::vector<Predecessor>& predecessors() const { return predecessors_; }
+  // Whether the key may have had to wait: its turn was confirmed at a later revision than its creation.
+  bool waited() const { return verified_ > revision_; }
   Status removed_by_others();  // the key is gone, though nobody here removed it: the error for the one who waits
   Status aborted(const char* what) const;  // "the lock ", "the leadership " and so on, and this
 
@@ -96,6 +85,7 @@ class Hold {
   const std::string& key() const { return name_.key; }
   LockKey lock_key() const;
   HoldKind kind() const { return kind_; }
+  int limit() const { return limit_; }  // of a semaphore; otherwise 1
   const std::string& value() const { return value_; }
   std::int64_t revision() const { return revision_; }  // at which the key was created
   std::int64_t verified() const { return verified_; }  // the latest revision at which the key is known to have existed
@@ -105,6 +95,7 @@ class Hold {
   const LockName name_;
   Turn turn_;  // empty if the key belongs to this hold alone
   const HoldKind kind_;
+  const int limit_;
   const std::string value_;  // of the key when it is created
   bool unanswered_ = false;  // an attempt to create the key got no response, so it may be applied at any time
   bool witness_ = false;
@@ -113,7 +104,6 @@ class Hold {
   std::int64_t verified_ = 0;
   std::optional<std::int64_t> began_at_;  // the latest revision that the client had seen before the first request
   std::stop_source vanished_;
-  std::vector<Predecessor> predecessors_;
 };
 
 std::vector<LockKey> keys_of(const Holds& holds);

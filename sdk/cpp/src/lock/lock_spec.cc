@@ -55,7 +55,7 @@ std::size_t LockSpec::waiting_keys_max() const {
 }
 
 std::unique_ptr<Hold> LockSpec::make_hold(const std::shared_ptr<SessionCore>& session, Turn turn) const {
-  return std::make_unique<Hold>(session, keys_for(*this, *session), std::move(turn), kind,
+  return std::make_unique<Hold>(session, keys_for(*this, *session), std::move(turn), kind, limit,
                                 names_owner(kind) ? this_process_as_owner() : value);
 }
 

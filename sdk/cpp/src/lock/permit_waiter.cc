@@ -1,7 +1,7 @@
 // Waits until fewer than `limit` older keys are left: semaphores.
 #include <algorithm>
-#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -24,8 +24,8 @@ auto data_key_test(const RangeResult& listed) {
 
 class PermitWaiter final : public Waiter {
  public:
-  PermitWaiter(Hold& hold, int limit)
-      : hold_(hold), limit_key_(limit_key(hold.name().name)), limit_(static_cast<std::size_t>(limit)) {}
+  explicit PermitWaiter(Hold& hold)
+      : hold_(hold), limit_key_(limit_key(hold.name().name)), limit_(static_cast<std::size_t>(hold.limit())) {}
 
   Txn request() const override;
   Result<Next> on_response(const TxnResult& result) override;
@@ -34,7 +34,6 @@ class PermitWaiter final : public Waiter {
     return {.key = hold_.name().range, .prefix = true, .from = watch_from_, .puts = false};
   }
   Next on_batch(const WatchBatch& batch) override;
-  void note_predecessors(const std::vector<KeyValue>& keys) override;
   Task<Result<bool>> try_acquire(Limit limit) override;
 
  private:
@@ -53,7 +52,7 @@ class PermitWaiter final : public Waiter {
   const std::string limit_key_;
   const std::size_t limit_;
   Step step_ = Step::kEnqueue;
-  std::map<std::string, std::int64_t> older_;  // with their create revisions
+  std::set<std::string> older_;
   Revision watch_from_{};
   // From the last attempt to store the limit.
   KeyValue oldest_below_name_;
@@ -128,19 +127,16 @@ Result<Waiter::Next> PermitWaiter::on_response(const TxnResult& result) {
   }
   const auto all = range_result(result, reread ? 0 : 1);
   if (!all) return fail(all.error());
-  const auto before = std::exchange(older_, {});
+  older_.clear();
   const KeyValue* oldest = nullptr;
   const KeyValue* data = nullptr;
   const auto is_data = data_key_test(**all);
   for (const KeyValue& kv : (*all)->kvs) {
     if (number(kv.create_revision) >= hold_.revision() || is_marker_key(kv)) continue;
     if (auto checked = check_not_below(hold_.name(), kv.key); !checked) return fail(std::move(checked.error()));
-    older_.emplace(kv.key, number(kv.create_revision));
+    older_.insert(kv.key);
     if (is_data(kv)) data = &kv;
     if (oldest == nullptr || kv.create_revision < oldest->create_revision) oldest = &kv;
-  }
-  for (const auto& [key, created] : before) {
-    if (!older_.contains(key)) hold_.add_predecessor({key, created});
   }
   if ((*all)->more) return std::cmp_less_equal((*all)->count, limit_) ? Next::kAcquired : Next::kRequest;
   if (older_.size() < limit_) return Next::kAcquired;
@@ -154,16 +150,9 @@ Waiter::Next PermitWaiter::on_batch(const WatchBatch& batch) {
   if (batch.gap) return Next::kRequest;
   for (const Event& event : batch.events) {
     if (event.kv.key == hold_.key()) return Next::kRequest;
-    if (const auto left = older_.extract(event.kv.key)) hold_.add_predecessor({left.key(), left.mapped()});
+    older_.erase(event.kv.key);
   }
   return older_.size() < limit_ ? Next::kRequest : Next::kWatch;
-}
-
-// A key that is still there may remain as another holder's.
-void PermitWaiter::note_predecessors(const std::vector<KeyValue>& keys) {
-  for (const KeyValue& kv : keys) {
-    if (!is_marker_key(kv) && !older_.contains(kv.key)) hold_.add_predecessor({kv.key, number(kv.create_revision)});
-  }
 }
 
 // Returns nothing if no permit is free. Otherwise one stays free while no key is created at the returned revision or
@@ -216,8 +205,6 @@ Task<Result<bool>> PermitWaiter::try_acquire(Limit limit) {
 
 }  // namespace
 
-std::unique_ptr<Waiter> make_permit_waiter(Hold& hold, int limit) {
-  return std::make_unique<PermitWaiter>(hold, limit);
-}
+std::unique_ptr<Waiter> make_permit_waiter(Hold& hold) { return std::make_unique<PermitWaiter>(hold); }
 
 }  // namespace conclave::inline v1::internal

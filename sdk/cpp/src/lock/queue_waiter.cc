@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "lock/contenders.h"
 #include "lock/holder_lookup.h"
@@ -27,20 +28,20 @@ class QueueWaiter final : public Waiter {
   Result<Next> on_response(const TxnResult& result) override;
   WatchOptions watch() const override;
   Next on_batch(const WatchBatch& batch) override;
-  void note_predecessors(const std::vector<KeyValue>& keys) override;
   Task<Result<bool>> try_acquire(Limit limit) override;
 
  private:
   enum class Step : std::uint8_t { kEnqueue, kDeleteStale, kReadPredecessor, kReadOldest };
 
-  Op read_oldest(std::int64_t limit = 1) const;
+  Op read_oldest() const { return op::range(oldest_key(hold_.name().range)); }
   Txn with_other_kinds(Txn txn) const;
   Status check_other_kinds(const TxnResult& result) const;
   bool found_stale_key(const TxnResult& result);
-  bool found_stale_marker(const TxnResult& result);
+  bool found_stale_marker(const KeyValue& oldest);
   Txn delete_stale_key() const;
   bool sees_own_key() const { return hold_.key().starts_with(hold_.name().range); }  // false for a read lock
   bool is_contender(const KeyValue& kv) const;
+  Result<Next> on_keys_ahead(const std::vector<KeyValue>& ahead, Revision read_at);
   Next read_locally(Revision at_least);
   bool shows_contender_ahead(const TxnResult& result) const;
   Next await(const KeyValue& kv, bool last, Revision read_at);
@@ -48,18 +49,11 @@ class QueueWaiter final : public Waiter {
   Hold& hold_;
   Step step_ = Step::kEnqueue;
   KeyValue stale_;
-  std::int64_t skipped_marker_ = 0;  // its create revision; no older contender is left above it
   std::string awaited_;
   bool next_in_line_ = false;  // no other key is ahead, and the range is watched
   Revision watch_from_{};
   std::int64_t local_from_ = 0;  // if not 0, the next read is serializable, and counts from this revision on
 };
-
-Op QueueWaiter::read_oldest(std::int64_t limit) const {
-  RangeOptions oldest = oldest_key(hold_.name().range);
-  oldest.limit = limit;
-  return op::range(std::move(oldest));
-}
 
 // For a reader, also reads the keys of mutexes and semaphores. They all sort before those of the readers.
 Txn QueueWaiter::with_other_kinds(Txn txn) const {
@@ -87,14 +81,11 @@ bool QueueWaiter::found_stale_key(const TxnResult& result) {
   return true;
 }
 
-// A marker or witness is younger than its holder's key, so one that is the oldest key has no holder.
-bool QueueWaiter::found_stale_marker(const TxnResult& result) {
-  if (result.succeeded) return false;
-  const auto oldest = range_result(result, 1);
-  if (!oldest || (*oldest)->kvs.empty() || !is_marker_key((*oldest)->kvs.front())) return false;
-  const KeyValue& marker = (*oldest)->kvs.front();
-  if (is_data_key(marker) || !check_not_below(hold_.name(), marker.key)) return false;  // another program's key
-  stale_ = marker;
+// A marker or witness is younger than its holder's key, so one that is the oldest key has no holder. It is deleted
+// rather than skipped, because GrantProof requires that no older key is left.
+bool QueueWaiter::found_stale_marker(const KeyValue& oldest) {
+  if (!is_marker_key(oldest) || is_data_key(oldest) || !check_not_below(hold_.name(), oldest.key)) return false;
+  stale_ = oldest;
   return true;
 }
 
@@ -110,12 +101,12 @@ Txn QueueWaiter::request() const {
   Txn txn;
   if (step_ == Step::kEnqueue) {
     txn.when(compare::missing(hold_.key()))
-        .then(hold_.put(), read_oldest(kPredecessorsMax))
+        .then(hold_.put(), read_oldest())
         .otherwise(op::get(hold_.key()), read_oldest());
     return with_other_kinds(std::move(txn));
   }
   RangeOptions older = oldest_key(hold_.name().range);
-  older.max_create_revision = Revision{(skipped_marker_ != 0 ? skipped_marker_ : hold_.revision()) - 1};
+  older.max_create_revision = Revision{hold_.revision() - 1};
   if (step_ == Step::kReadPredecessor) {
     older.order = SortOrder::kDescend;
     older.limit = 2;
@@ -131,8 +122,12 @@ Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
   if (local_from != 0 && (number(result.revision) < local_from || !shows_contender_ahead(result)))
     return Next::kRequest;
   const Step step = std::exchange(step_, Step::kReadPredecessor);
-  if (step == Step::kDeleteStale || (step == Step::kEnqueue && found_stale_key(result))) {
-    step_ = step == Step::kEnqueue ? Step::kDeleteStale : Step::kEnqueue;
+  if (step == Step::kDeleteStale) {
+    step_ = hold_.revision() == 0 ? Step::kEnqueue : Step::kReadOldest;
+    return Next::kRequest;
+  }
+  if (step == Step::kEnqueue && found_stale_key(result)) {
+    step_ = Step::kDeleteStale;
     return Next::kRequest;
   }
   if (step == Step::kEnqueue) {
@@ -144,38 +139,37 @@ Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
   const auto range = range_result(result, step == Step::kEnqueue ? 1 : 0);
   if (!range) return fail(range.error());
   if (auto alone = check_other_kinds(result); !alone) return fail(std::move(alone.error()));
-  note_predecessors((*range)->kvs);
   if ((*range)->kvs.empty() || number((*range)->kvs.front().create_revision) >= hold_.revision())
     return Next::kAcquired;
 
   const KeyValue& older = (*range)->kvs.front();
-  if (step == Step::kReadPredecessor && is_marker_key(older)) {  // it may outlast a deleted key
-    skipped_marker_ = number(older.create_revision);
+  if (step == Step::kReadPredecessor) return on_keys_ahead((*range)->kvs, result.revision);
+  if (found_stale_marker(older)) {
+    step_ = Step::kDeleteStale;
     return Next::kRequest;
   }
-  if (is_data_key(older)) {
-    if (step != Step::kReadPredecessor) return fail(blocked_by_data_key(hold_.name().name, older));
+  if (is_data_key(older)) return fail(blocked_by_data_key(hold_.name().name, older));
+  // Also for the oldest key, although it may be gone at the next read: a new semaphore relies on that.
+  if (auto checked = check_not_below(hold_.name(), older.key); !checked) return fail(std::move(checked.error()));
+  set_blocker(older);
+  if (step == Step::kReadOldest) return await(older, false, result.revision);
+  const bool only_other = sees_own_key() && (*range)->count == 2;
+  return only_other ? await(older, true, result.revision) : read_locally(result.revision);
+}
+
+// `ahead` has the last one or two keys ahead of this one, newest first. A marker may outlast its holder's key, so it is
+// never awaited.
+Result<Waiter::Next> QueueWaiter::on_keys_ahead(const std::vector<KeyValue>& ahead, Revision read_at) {
+  const KeyValue& last = ahead.front();
+  const KeyValue& second = ahead.back();
+  if (is_marker_key(last) && is_contender(second)) return await(second, false, read_at);
+  if (is_marker_key(last) || is_data_key(last)) {
     step_ = Step::kReadOldest;
     return Next::kRequest;
   }
-  // Also for the oldest key, although it may be gone at the next read: a new semaphore relies on that.
-  if (auto checked = check_not_below(hold_.name(), older.key); !checked && !is_marker_key(older))
-    return fail(std::move(checked.error()));
-  if (step != Step::kReadPredecessor) set_blocker(older);
-  if (step == Step::kEnqueue) {
-    const bool only_other = sees_own_key() && (*range)->count == 2 && is_contender(older);
-    return only_other ? await(older, true, result.revision) : read_locally(result.revision);
-  }
-  if (step != Step::kReadPredecessor || !sees_own_key()) return await(older, false, result.revision);
-  const KeyValue& second = (*range)->kvs.back();
-  return await(is_contender(second) ? second : older, (*range)->kvs.size() == 1, result.revision);
-}
-
-void QueueWaiter::note_predecessors(const std::vector<KeyValue>& keys) {
-  for (const KeyValue& kv : keys) {
-    if (number(kv.create_revision) < hold_.revision() && is_contender(kv))
-      hold_.add_predecessor({kv.key, number(kv.create_revision)});
-  }
+  if (auto checked = check_not_below(hold_.name(), last.key); !checked) return fail(std::move(checked.error()));
+  if (!sees_own_key()) return await(last, false, read_at);
+  return await(is_contender(second) ? second : last, ahead.size() == 1, read_at);
 }
 
 bool QueueWaiter::is_contender(const KeyValue& kv) const {
@@ -226,7 +220,7 @@ Task<Result<bool>> QueueWaiter::try_acquire(Limit limit) {
       .otherwise(op::get(hold_.key()), read_oldest());
   txn = with_other_kinds(std::move(txn));
   auto result = co_await hold_.run(txn, limit);
-  while (result && (found_stale_key(*result) || found_stale_marker(*result))) {
+  while (result && !result->succeeded && (found_stale_key(*result) || found_stale_marker(key_in(*result, 1)))) {
     result = co_await hold_.run(delete_stale_key(), limit);
     if (result) result = co_await hold_.run(txn, limit);
   }

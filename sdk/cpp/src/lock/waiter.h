@@ -6,12 +6,10 @@
 #include <memory>
 #include <optional>
 #include <stop_token>
-#include <vector>
 
 #include "conclave/txn.h"
 #include "conclave/watch.h"
 #include "lock/hold.h"
-#include "lock/lock_spec.h"
 
 namespace conclave::inline v1::internal {
 
@@ -28,8 +26,6 @@ class Waiter {
   virtual Result<Next> on_response(const TxnResult& result) = 0;
   virtual WatchOptions watch() const = 0;
   virtual Next on_batch(const WatchBatch& batch) = 0;
-  // Adds those of `keys` to the hold's predecessors that must be gone at its grant. They are from an earlier revision.
-  virtual void note_predecessors(const std::vector<KeyValue>& keys) = 0;
 
   // The alternative to all of the above: sends its own requests, and creates the key only if that needs no
   // waiting.
@@ -47,10 +43,10 @@ class Waiter {
 
 // `hold` must outlive the waiter.
 std::unique_ptr<Waiter> make_queue_waiter(Hold& hold);
-std::unique_ptr<Waiter> make_permit_waiter(Hold& hold, int limit);
+std::unique_ptr<Waiter> make_permit_waiter(Hold& hold);
 
-inline std::unique_ptr<Waiter> make_waiter(const LockSpec& spec, Hold& hold) {
-  return spec.kind == HoldKind::kPermit ? make_permit_waiter(hold, spec.limit) : make_queue_waiter(hold);
+inline std::unique_ptr<Waiter> make_waiter(Hold& hold) {
+  return hold.kind() == HoldKind::kPermit ? make_permit_waiter(hold) : make_queue_waiter(hold);
 }
 
 // The range that operation `index` of a transaction read; kInternal if the response has none.

@@ -158,7 +158,8 @@ TEST_F(LostResponse, TheMarkerOfAStalledHolderBlocksNoWaiter) {
     (void)root.put(key, "", {.lease = session.lease()}).or_throw();
   EXPECT_EQ(mutex.lock({.timeout = 300ms}).error().code, Code::kDeadlineExceeded);
   deletion_of("locks/rw/write/a-1")();
-  EXPECT_TRUE(mutex.lock({.timeout = 20s}));
+  const Lock lock = mutex.lock({.timeout = 20s}).or_throw();
+  EXPECT_TRUE(lock.commit(order("1")));
 }
 
 TEST_F(LostResponse, APushIsAppliedOnceAlthoughTheItemIsPoppedAtOnce) {
