@@ -70,7 +70,10 @@ Task<Result<TxnResult>> HeldKeys::commit_final(Releasing releasing, Txn txn, Lim
     co_return fail(std::move(done.error()));
   }
   if (done && !done->deleted) {
-    (void)co_await remove(releasing, limit);  // the transaction is applied, whatever happens to the keys
+    ownership_->end();
+    const std::vector<Op> nothing_else;
+    (void)co_await Hold::remove(holds_, nothing_else,
+                                limit);  // the transaction is applied, whatever happens to the keys
   } else if (done) {
     for (const auto& hold : holds_) hold->removed_by_commit();
   }

@@ -157,5 +157,12 @@ TEST_F(LossWarnings, OmitWhatTheProgramEndsItself) {
   EXPECT_EQ(warnings(), std::vector<std::string>());
 }
 
+using LossWarningsInFallback = testing::InFallback<LossWarnings>;
+
+TEST_F(LossWarningsInFallback, OmitTheRemovalOfAWitness) {
+  Mutex(session, "a").lock().or_throw().commit_and_unlock(Txn().then(op::del("k"))).or_throw();
+  EXPECT_EQ(warnings(), std::vector<std::string>());
+}
+
 }  // namespace
 }  // namespace conclave::ownership_test
