@@ -130,7 +130,7 @@ function(conclave_sdk_fallback_tests program)
       ENVIRONMENT CONCLAVE_TEST_FALLBACK=1 FAIL_REGULAR_EXPRESSION "\\[  SKIPPED \\];Running 0 tests")
   endforeach()
 endfunction()
-conclave_sdk_fallback_tests(sdk_client_tests commit_and_unlock_process lost_response_process)
+conclave_sdk_fallback_tests(sdk_client_tests commit_and_unlock_process grant_proof_process lost_response_process)
 conclave_sdk_fallback_tests(sdk_coordination_tests late_lock_request_process multi_mutex_process mutex_process
   shared_mutex_process)
 conclave_sdk_fallback_tests(sdk_recipe_tests barrier_process election_process late_recipe_request_process

@@ -1,6 +1,7 @@
 #include "sim/sdk/run.h"
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <memory>
 #include <vector>
@@ -21,9 +22,10 @@ Time settle_time_max(const Plan& plan) {
 }
 
 // A marker, witness or receipt. Both protocols write the guards of a priority queue, one for each priority, and the
-// markers of readers and permit holders that had to wait.
+// markers with which the holders of shared mutexes and permits prove their turn.
 bool is_fallback_key(const std::string& key) {
-  const bool shared = key.find("/read/") != std::string::npos || key.find("/holders/") != std::string::npos;
+  const bool shared = std::ranges::any_of(std::array{"/read/", "/write/", "/holders/"},
+                                          [&key](const char* part) { return key.find(part) != std::string::npos; });
   return (key.ends_with("--0") && !shared) || (key.starts_with("__") && !key.starts_with("__priorities/0"));
 }
 

@@ -49,7 +49,7 @@ TABLE = [
         (SRC + "lock/grant_proof.cc", "  for (const Compare& oldest : oldest_) txn.when(oldest);\n", ""),
     ]),
     Mutation("marker_ignores_older_keys", "a reader that a restore has made a waiter commits for the first time", SCENARIOS, [
-        (SRC + "lock/grant_proof.cc", ">= shared_->limit", "< 0"),
+        (SRC + "lock/grant_proof.cc", ">= marked_->limit", "< 0"),
     ]),
     Mutation("earlier_names_not_confirmed", "a MultiMutex is granted without a name that it lost while it waited", SCENARIOS, [
         (SRC + "lock/claim.cc", "  if (holds.size() == 1 || BootClock::now() < confirm_after) co_return",

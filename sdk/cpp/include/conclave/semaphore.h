@@ -11,7 +11,7 @@
 // back. Its token() is no fence, since permits overlap.
 //
 // Keys: `<name>/holders/<lease in hex>-<n>` for each permit, held or waited for, and `<name>/limit`, which the first
-// user creates and which stays.
+// user creates and which stays. A commit can add `<key>--0`, which is deleted with the permit's key.
 #pragma once
 
 #include <memory>

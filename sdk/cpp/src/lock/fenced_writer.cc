@@ -20,7 +20,8 @@ Task<Status> FencedWriter::prepare(Limit limit) {
   const Txn request = proof_.request();
   auto sent = co_await commit_repeatable(session_->core(), request, limit);
   if (sent) co_return proof_.on_response(sent->result) ? Status() : fail(key_gone_);
-  sent.error().outcome = usual_outcome(sent.error().code);  // the caller's transaction was not sent
+  if (addition_may_cause(sent.error())) co_return Status();  // out of space: reads and deletes must remain possible
+  sent.error().outcome = usual_outcome(sent.error().code);   // the caller's transaction was not sent
   co_return fail(std::move(sent.error()));
 }
 

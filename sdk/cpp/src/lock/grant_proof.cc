@@ -9,16 +9,15 @@
 
 namespace conclave::inline v1::internal {
 
-// Only a MultiMutex has several holds, and those are exclusive.
+// Only a MultiMutex has several holds, and none of those proves with a marker.
 GrantProof::GrantProof(const Holds& holds) {
   for (const auto& hold : holds) {
-    if (!hold->waited()) continue;
-    if (hold->kind() == HoldKind::kReadLock || hold->kind() == HoldKind::kPermit) {
-      shared_ = {.key = hold->lock_key(),
+    if (hold->proves_with_marker()) {
+      marked_ = {.key = hold->lock_key(),
                  .range = hold->name().range,
                  .lease = hold->session().lease(),
                  .limit = hold->limit()};
-    } else {
+    } else if (hold->waited()) {
       oldest_.push_back(compare::create_revision(hold->name().range).all_with_prefix() > hold->revision() - 1);
     }
   }
@@ -26,11 +25,11 @@ GrantProof::GrantProof(const Holds& holds) {
 
 // A second copy leaves the marker's version alone, because MarkedWriter counts on it.
 Txn GrantProof::request() const {
-  if (!shared_) return {};
-  const LockKey& own = shared_->key;
+  if (!marked_) return {};
+  const LockKey& own = marked_->key;
   Txn create;
-  create.when(compare::missing(own.marker)).then(op::put(own.marker, "", {.lease = shared_->lease}));
-  RangeOptions older{.key = shared_->range, .prefix = true, .keys_only = true};
+  create.when(compare::missing(own.marker)).then(op::put(own.marker, "", {.lease = marked_->lease}));
+  RangeOptions older{.key = marked_->range, .prefix = true, .keys_only = true};
   older.max_create_revision = Revision{own.created - 1};
   Txn txn;
   txn.when(compare::create_revision(own.key) == own.created)
@@ -40,7 +39,7 @@ Txn GrantProof::request() const {
 
 bool GrantProof::on_response(const TxnResult& result) {
   const auto older = range_result(result, 2);
-  if (!shared_ || !older || std::ranges::count_if((*older)->kvs, std::not_fn(is_marker_key)) >= shared_->limit)
+  if (!marked_ || !older || std::ranges::count_if((*older)->kvs, std::not_fn(is_marker_key)) >= marked_->limit)
     return false;
   std::int64_t unset = 0;
   marked_at_.compare_exchange_strong(unset, number(key_in(result, 1).create_revision));
@@ -49,7 +48,7 @@ bool GrantProof::on_response(const TxnResult& result) {
 
 Txn GrantProof::added_to(Txn txn) const {
   for (const Compare& oldest : oldest_) txn.when(oldest);
-  if (shared_) txn.when(compare::create_revision(shared_->key.marker) == marked_at_.load());
+  if (marked_ && complete()) txn.when(compare::create_revision(marked_->key.marker) == marked_at_.load());
   return txn;
 }
 

@@ -149,6 +149,10 @@ Task<Result<bool>> Hold::remove_if(const Txn& txn, Limit limit) {
   co_return removed_;
 }
 
+bool Hold::proves_with_marker() const {
+  return waited() && (kind_ == HoldKind::kReadLock || kind_ == HoldKind::kPermit || skipped_marker_);
+}
+
 Status Hold::removed_by_others() {
   removed_ = true;
   session_->check_now();  // most likely its lease is gone
@@ -156,8 +160,8 @@ Status Hold::removed_by_others() {
 }
 
 LockKey Hold::lock_key() const {
-  const bool separate_marker = witness_ || kind_ == HoldKind::kWriteLock || kind_ == HoldKind::kReadLock ||
-                               (kind_ == HoldKind::kPermit && waited());
+  const bool separate_marker =
+      witness_ || kind_ == HoldKind::kWriteLock || kind_ == HoldKind::kReadLock || proves_with_marker();
   return {.name = name_.name,
           .key = name_.key,
           .marker = separate_marker ? marker_key(name_.key) : name_.key,

@@ -68,6 +68,9 @@ class Hold {
   void existed_at(Revision revision) { verified_ = number(revision); }
   // Whether the key may have had to wait: its turn was confirmed at a later revision than its creation.
   bool waited() const { return verified_ > revision_; }
+  void skipped_marker() { skipped_marker_ = true; }  // an older one, which may remain while this hold has its turn
+  // Whether it has waited, and older keys may remain during its turn. See GrantProof.
+  bool proves_with_marker() const;
   Status removed_by_others();  // the key is gone, though nobody here removed it: the error for the one who waits
   Status aborted(const char* what) const;  // "the lock ", "the leadership " and so on, and this
 
@@ -99,6 +102,7 @@ class Hold {
   const std::string value_;  // of the key when it is created
   bool unanswered_ = false;  // an attempt to create the key got no response, so it may be applied at any time
   bool witness_ = false;
+  bool skipped_marker_ = false;
   bool removed_ = false;       // for certain
   std::int64_t revision_ = 0;  // 0: not known
   std::int64_t verified_ = 0;

@@ -38,6 +38,7 @@ class QueueWaiter final : public Waiter {
   Status check_other_kinds(const TxnResult& result) const;
   bool found_stale_key(const TxnResult& result);
   bool found_stale_marker(const KeyValue& oldest);
+  Next pass_stale_marker();
   Txn delete_stale_key() const;
   bool sees_own_key() const { return hold_.key().starts_with(hold_.name().range); }  // false for a read lock
   bool is_contender(const KeyValue& kv) const;
@@ -49,6 +50,7 @@ class QueueWaiter final : public Waiter {
   Hold& hold_;
   Step step_ = Step::kEnqueue;
   KeyValue stale_;
+  Revision oldest_relevant_{};  // older keys are stale markers
   std::string awaited_;
   bool next_in_line_ = false;  // no other key is ahead, and the range is watched
   Revision watch_from_{};
@@ -81,12 +83,24 @@ bool QueueWaiter::found_stale_key(const TxnResult& result) {
   return true;
 }
 
-// A marker or witness is younger than its holder's key, so one that is the oldest key has no holder. It is deleted
-// rather than skipped, because GrantProof requires that no older key is left.
+// A marker or witness is younger than its holder's key, so one that is the oldest key has no holder.
 bool QueueWaiter::found_stale_marker(const KeyValue& oldest) {
   if (!is_marker_key(oldest) || is_data_key(oldest) || !check_not_below(hold_.name(), oldest.key)) return false;
   stale_ = oldest;
   return true;
+}
+
+// The proof of a Mutex or a leader requires that no older key is left. A user of a SharedMutex may have no permission
+// to delete the keys of the other side.
+Waiter::Next QueueWaiter::pass_stale_marker() {
+  if (hold_.kind() == HoldKind::kLock || hold_.kind() == HoldKind::kLeadership) {
+    step_ = Step::kDeleteStale;
+  } else {
+    hold_.skipped_marker();
+    oldest_relevant_ = Revision{number(stale_.create_revision) + 1};
+    step_ = Step::kReadOldest;
+  }
+  return Next::kRequest;
 }
 
 Txn QueueWaiter::delete_stale_key() const {
@@ -106,6 +120,7 @@ Txn QueueWaiter::request() const {
     return with_other_kinds(std::move(txn));
   }
   RangeOptions older = oldest_key(hold_.name().range);
+  older.min_create_revision = oldest_relevant_;
   older.max_create_revision = Revision{hold_.revision() - 1};
   if (step_ == Step::kReadPredecessor) {
     older.order = SortOrder::kDescend;
@@ -144,10 +159,7 @@ Result<Waiter::Next> QueueWaiter::on_response(const TxnResult& result) {
 
   const KeyValue& older = (*range)->kvs.front();
   if (step == Step::kReadPredecessor) return on_keys_ahead((*range)->kvs, result.revision);
-  if (found_stale_marker(older)) {
-    step_ = Step::kDeleteStale;
-    return Next::kRequest;
-  }
+  if (found_stale_marker(older)) return pass_stale_marker();
   if (is_data_key(older)) return fail(blocked_by_data_key(hold_.name().name, older));
   // Also for the oldest key, although it may be gone at the next read: a new semaphore relies on that.
   if (auto checked = check_not_below(hold_.name(), older.key); !checked) return fail(std::move(checked.error()));
@@ -222,6 +234,8 @@ Task<Result<bool>> QueueWaiter::try_acquire(Limit limit) {
   auto result = co_await hold_.run(txn, limit);
   while (result && !result->succeeded && (found_stale_key(*result) || found_stale_marker(key_in(*result, 1)))) {
     result = co_await hold_.run(delete_stale_key(), limit);
+    if (!result && result.error().detail.cause == ErrorCause::kRoleLacksAccess && is_marker_key(stale_))
+      co_return false;
     if (result) result = co_await hold_.run(txn, limit);
   }
   if (!result) co_return fail(std::move(result.error()));

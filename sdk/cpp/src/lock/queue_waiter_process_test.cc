@@ -46,7 +46,7 @@ class QueueWaiterReads : public ::testing::Test {
   testing::TestServer server_;
   const Session session_ = Session::open(server_.client()).or_throw();
   internal::Hold hold_{
-      internal::Access::source(session_)->first(), {"a", session_.lease()}, {}, internal::HoldKind::kLock, ""};
+      internal::Access::source(session_)->first(), {"a", session_.lease()}, {}, internal::HoldKind::kLock, 1, ""};
   const std::unique_ptr<internal::Waiter> waiter_ = internal::make_queue_waiter(hold_);
 };
 
