@@ -60,6 +60,12 @@ bool AtomicFile::previous_is_larger() const {
   return ::stat(path_.c_str(), &existing) == 0 && existing.st_size > ::ftello(file_);
 }
 
+std::chrono::nanoseconds AtomicFile::previous_time() const {
+  struct stat existing {};
+  if (::stat(path_.c_str(), &existing) != 0) return {};
+  return std::chrono::seconds(existing.st_mtim.tv_sec) + std::chrono::nanoseconds(existing.st_mtim.tv_nsec);
+}
+
 void AtomicFile::keep_previous(const std::string& reason) const {
   if (std::fflush(file_) != 0) throw io_failure("cannot write " + path_);
   std::string kept = path_ + ".kept-XXXXXX";

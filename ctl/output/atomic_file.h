@@ -1,6 +1,7 @@
 // An output file that appears under its name only when it is complete. Errors throw Failure.
 #pragma once
 
+#include <chrono>
 #include <cstdio>
 #include <string>
 #include <string_view>
@@ -20,6 +21,7 @@ class AtomicFile {
   // These concern the existing file that commit() would replace.
   std::string previous_start(std::size_t bytes) const;
   bool previous_is_larger() const;
+  std::chrono::nanoseconds previous_time() const;       // of its last change, since 1970; 0 if there is no file
   void keep_previous(const std::string& reason) const;  // renames it to PATH.kept-XXXXXX and prints a warning
 
   enum class Existing : bool { kReplace, kRefuse };

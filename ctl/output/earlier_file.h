@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/revision_floor.h"
 #include "ctl/output/atomic_file.h"
 
 namespace ctl {
@@ -11,8 +12,11 @@ namespace ctl {
 // Keeps the previous contents of `file`, which have the revision `previous` (0: unknown), if the store may lack some
 // of them: its revision is lower, or has made the jump of a recovery. Returns whether it did.
 inline bool keep_if_store_lost_writes(const AtomicFile& file, std::int64_t previous, std::int64_t store) {
-  constexpr std::int64_t kRecoveryJumpMin = 1'000'000'000;
-  const bool recovered = previous > 0 && store - previous >= kRecoveryJumpMin;
+  // A recovery since the file was saved has taken the revision past this floor. Writes alone do that only if the file
+  // is from shortly after an earlier recovery, and then one file too many is kept.
+  const std::int64_t floor = revision_floor(file.previous_time());
+  const bool recovered =
+      previous > 0 && ((previous < floor && floor <= store) || store - previous >= kRevisionJumpWithoutClock);
   if (previous <= store && !recovered) return false;
   file.keep_previous(std::string(recovered ? "the store was recovered and is" : "the store is") + " at revision " +
                      std::to_string(store) + ", but the file had revision " + std::to_string(previous));

@@ -33,12 +33,19 @@ class Recovered(unittest.TestCase):
         self.ctl("put", "k", "later")
 
     def test_a_save_keeps_the_file_that_has_the_lost_writes(self):
+        self.expect_kept_files(revision=5)
+
+    def test_a_save_keeps_the_file_after_a_second_recovery_on_the_same_day(self):
+        self.restart("--force-new-cluster")
+        self.expect_kept_files(revision=int(self.member.put("k", "recovered")["header"]["revision"]) + 3)
+
+    def expect_kept_files(self, revision):
         commands = (["snapshot", "save", self.directory / "saved"], ["export", self.directory / "exported"])
         self.lose_writes_after(lambda: [self.ctl(*command) for command in commands])
         for command in commands:
             with self.subTest(command[0]):
                 before = command[-1].read_bytes()
-                self.assertIn("but the file had revision 5", self.ctl.run(*command).stderr)
+                self.assertIn(f"but the file had revision {revision};", self.ctl.run(*command).stderr)
                 self.ctl(*command)
                 self.assertEqual([path.read_bytes() for path in self.directory.glob(command[-1].name + ".kept-*")], [before])
 

@@ -19,7 +19,9 @@ using namespace std::chrono_literals;
 
 class AfterWaiting : public testing::LostResponse {
  protected:
-  const Session& session_of(const Client& user) { return sessions.emplace_back(Session::open(user, {.ttl = kTtl}).or_throw()); }
+  const Session& session_of(const Client& user) {
+    return sessions.emplace_back(Session::open(user, {.ttl = kTtl}).or_throw());
+  }
 
   // Has the permissions that the manual lists for one side of the shared mutex.
   SharedMutex side(const std::string& kind) {
