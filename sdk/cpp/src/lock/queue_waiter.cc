@@ -46,6 +46,7 @@ class QueueWaiter final : public Waiter {
   Next read_locally(Revision at_least);
   bool shows_contender_ahead(const TxnResult& result) const;
   Next await(const KeyValue& kv, bool last, Revision read_at);
+  Task<Result<bool>> try_in_queue(Limit limit);
 
   Hold& hold_;
   Step step_ = Step::kEnqueue;
@@ -225,6 +226,18 @@ Waiter::Next QueueWaiter::on_batch(const WatchBatch& batch) {
   return Next::kAcquired;
 }
 
+// Joins the queue as lock() does, and gives up where that would wait.
+Task<Result<bool>> QueueWaiter::try_in_queue(Limit limit) {
+  Result<Next> next = Next::kRequest;
+  while (next == Next::kRequest) {
+    const Txn txn = request();
+    auto result = co_await hold_.run(txn, limit);
+    next = result ? on_response(*result) : fail(std::move(result.error()));
+  }
+  if (!next) co_return fail(std::move(next.error()));
+  co_return *next == Next::kAcquired;
+}
+
 Task<Result<bool>> QueueWaiter::try_acquire(Limit limit) {
   Txn txn;
   txn.when(compare::create_revision(hold_.name().range).all_with_prefix() == 0, compare::missing(hold_.key()))
@@ -235,7 +248,7 @@ Task<Result<bool>> QueueWaiter::try_acquire(Limit limit) {
   while (result && !result->succeeded && (found_stale_key(*result) || found_stale_marker(key_in(*result, 1)))) {
     result = co_await hold_.run(delete_stale_key(), limit);
     if (!result && result.error().detail.cause == ErrorCause::kRoleLacksAccess && is_marker_key(stale_))
-      co_return false;
+      co_return co_await try_in_queue(limit);
     if (result) result = co_await hold_.run(txn, limit);
   }
   if (!result) co_return fail(std::move(result.error()));

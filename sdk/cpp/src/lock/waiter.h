@@ -27,8 +27,8 @@ class Waiter {
   virtual WatchOptions watch() const = 0;
   virtual Next on_batch(const WatchBatch& batch) = 0;
 
-  // The alternative to all of the above: sends its own requests, and creates the key only if that needs no
-  // waiting.
+  // The alternative to all of the above: sends its own requests, and never waits. It creates the key only if that
+  // needs no waiting, unless a stale marker that it may not delete is in the way.
   virtual Task<Result<bool>> try_acquire(Limit limit) = 0;
 
   // The oldest key last seen ahead of this one.

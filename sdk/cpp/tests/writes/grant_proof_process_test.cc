@@ -57,15 +57,18 @@ TEST_F(AfterWaiting, EachSideOfASharedMutexPassesAMarkerThatItMayNotDelete) {
   const SharedMutex reader = side("read");
   leave_marker("locks/rw/read/a-1--0");
   leave_marker("locks/rw/write/a-2--0");
-  EXPECT_FALSE(writer.try_lock().or_throw());
-  for (const auto& acquire : std::vector<std::function<Result<Lock>()>>{
-           [&] { return writer.lock({.timeout = 30s}); }, [&] { return reader.lock_shared({.timeout = 30s}); }}) {
-    Lock lock = acquire().or_throw();
+  const std::vector<std::function<Lock()>> acquisitions{[&] { return writer.lock({.timeout = 30s}).or_throw(); },
+                                                        [&] { return reader.lock_shared({.timeout = 30s}).or_throw(); },
+                                                        [&] { return writer.try_lock().or_throw().value(); },
+                                                        [&] { return reader.try_lock_shared().or_throw().value(); }};
+  for (const auto& acquire : acquisitions) {
+    Lock lock = acquire();
+    EXPECT_FALSE(writer.try_lock().or_throw());
     EXPECT_TRUE(lock.commit(order("1")));
     EXPECT_TRUE(lock.commit_and_unlock(order("1")));
-    EXPECT_EQ(testing::keys_below(root, "locks/"), 2);
+    EXPECT_TRUE(testing::eventually([&] { return testing::keys_below(root, "locks/") == 2; }));
   }
-  EXPECT_EQ(stored("1").version, 4);
+  EXPECT_EQ(stored("1").version, 8);
 }
 
 TEST_F(AfterWaiting, AMutexHolderCommitsAlthoughAWitnessWasLeftBehind) {
