@@ -100,6 +100,13 @@ TEST_F(ClientsTest, AConnectionKeepsALeaseUntilItsLongestRenewalRunsOut) {
   EXPECT_FALSE(meter->keeps_lease(230s));
 }
 
+// The I/O thread passes both fresh and cached times.
+TEST_F(ClientsTest, AConnectionWithoutARenewalKeepsNoLeaseAtAnEarlierTime) {
+  const auto meter = ledger.connect("10.0.0.7:1");
+  EXPECT_FALSE(meter->keeps_lease(101s));
+  EXPECT_FALSE(meter->keeps_lease(100s));
+}
+
 TEST_F(ClientsTest, LeakedConnectionsThatRenewLeasesLeaveRoomAtTheirAddress) {
   Meters meters;
   while (auto meter = ledger.connect("10.0.0.7:1")) meters.push_back(std::move(meter));

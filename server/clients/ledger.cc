@@ -72,7 +72,8 @@ bool Meter::must_evict() {
 
 bool Meter::keeps_lease(std::chrono::nanoseconds now) {
   constexpr std::chrono::seconds kKeptMax{30};  // the holder of a longer lease has time to connect again
-  lease_until_ = std::max(lease_until_, now + std::min(std::exchange(renewed_for_, {}), kKeptMax));
+  if (const auto ttl = std::exchange(renewed_for_, {}); ttl.count() > 0)
+    lease_until_ = std::max(lease_until_, now + std::min(ttl, kKeptMax));
   if (now >= lease_until_) return false;
   if (!over_share_ || kept_over_share_) return true;
   kept_over_share_ = ledger_.kept_over_share_++ < ledger_.connections_.limit() / 64;
