@@ -36,11 +36,9 @@ class QueueWorkload final : public Workload {
       });
     }
     std::vector<Removal> removals = find_removals();
-    for (const bool spans_restore : {false, true}) {  // those can match a removal in either history, so they go last
-      for (const Pop& pop : pops_) {
-        if (pop.item && (pop.call->began.history != pop.call->ended.history) == spans_restore)
-          match_delivery(pop, removals);
-      }
+    // Each pop takes the latest removal that it can have made. One that began earlier has more left to choose from.
+    for (auto pop = pops_.rbegin(); pop != pops_.rend(); ++pop) {
+      if (pop->item) match_delivery(*pop, removals);
     }
     std::vector<const CallRecord*> uncertain;
     for (const Pop& pop : pops_) {
