@@ -72,8 +72,8 @@ Task<Result<TxnResult>> HeldKeys::commit_final(Releasing releasing, Txn txn, Lim
   if (done && !done->deleted) {
     ownership_->end();
     const std::vector<Op> nothing_else;
-    (void)co_await Hold::remove(holds_, nothing_else,
-                                limit);  // the transaction is applied, whatever happens to the keys
+    // The transaction is applied, whatever happens to the keys.
+    (void)co_await Hold::remove(holds_, nothing_else, limit);
   } else if (done) {
     for (const auto& hold : holds_) hold->removed_by_commit();
   }
