@@ -7,6 +7,9 @@
 #include <vector>
 
 #include "conclave/conclave.h"
+#include "lock/lock_spec.h"
+#include "lock/waiter.h"
+#include "session/session_source.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
@@ -106,6 +109,37 @@ TEST_F(MixedKinds, AReaderLeavesTheMarkersOfOtherKindsAlone) {
   const auto reading = SharedMutex(two, "l").try_lock_shared().or_throw();
   EXPECT_TRUE(reading);
   EXPECT_EQ(testing::keys_below(client, "l/"), 3);
+}
+
+TEST_F(MixedKinds, AStaleMarkerOfAnotherKindOrANestedNameBlocksNoCaller) {
+  int names = 0;
+  for (const Way& way : ways()) {
+    for (const char* marker : {"/a--0", "/read/a-1--0", "/write/a-1--0", "/holders/a-1--0", "/write/nested/a--0"}) {
+      for (const bool waits : {false, true}) {
+        const std::string name = way.name + std::to_string(++names);
+        SCOPED_TRACE(name + marker);
+        client.put(name + marker, "", {.lease = one.lease()}).or_throw();
+        const auto lock = waits ? way.wait(two, name).or_throw() : way.attempt(two, name).or_throw();
+        ASSERT_TRUE(lock);
+        EXPECT_TRUE(lock->commit(Txn().then(op::put("data", name))));
+      }
+    }
+  }
+}
+
+// The writer arrives after the semaphore has looked for other kinds, and before it stores its limit.
+TEST_F(MixedKinds, APermitIsRefusedForAWriterThatHasPassedAStaleMarker) {
+  client.put("l/write/a-1--0", "", {.lease = one.lease()}).or_throw();
+  const internal::LockSpec spec{.name = "l", .kind = internal::HoldKind::kPermit, .limit = 3};
+  const auto hold = spec.make_hold(internal::Access::source(two)->first(), {});
+  const auto permit = internal::make_waiter(*hold);
+  const auto step = [&] { return permit->on_response(client.commit(permit->request()).or_throw()); };
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(step().or_throw(), internal::Waiter::Next::kRequest);
+  const Lock writing = SharedMutex(one, "l").lock().or_throw();
+  const auto refused = step();
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().message, writing.key() + " belongs to another kind of lock on l");
+  EXPECT_FALSE(client.get("l/limit").or_throw());
 }
 
 TEST_F(MixedKinds, ADeletedLimitIsStoredAgainWhilePermitsAreHeld) {

@@ -59,19 +59,22 @@ class PermitWaiter final : public Waiter {
   std::int64_t checked_at_ = 0;
 };
 
-// Other kinds of lock are refused once the limit exists, so only its creation has to look for them. A new mutex or
-// writer is refused as long as any older key remains, but a new reader is not.
+// Other kinds of lock are refused once the limit exists, so only its creation has to look for them. A new mutex gets
+// no turn as long as any older key remains. A new reader does, and so does a writer behind a stale marker.
 Txn PermitWaiter::store_limit() const {
   const std::string all = hold_.name().name + "/";
-  const std::string readers = all + "read/";
   const KeyValue& oldest = oldest_below_name_;
-  return Txn()
-      .when(compare::missing(limit_key_), compare::create_revision(readers).all_with_prefix() < checked_at_ + 1,
-            oldest.key.empty() ? compare::create_revision(all).all_with_prefix() == 0
-                               : compare::create_revision(oldest.key) == oldest.create_revision)
+  Txn txn;
+  txn.when(compare::missing(limit_key_), oldest.key.empty()
+                                             ? compare::create_revision(all).all_with_prefix() == 0
+                                             : compare::create_revision(oldest.key) == oldest.create_revision)
       .then(op::put(limit_key_, std::to_string(limit_)))
-      .otherwise(op::get(limit_key_), read_first_created({.key = all, .prefix = true}),
-                 read_first_created({.key = readers, .prefix = true}));
+      .otherwise(op::get(limit_key_), read_first_created({.key = all, .prefix = true}));
+  for (const char* side : {"read/", "write/"}) {
+    txn.when(compare::create_revision(all + side).all_with_prefix() < checked_at_ + 1)
+        .otherwise(read_first_created({.key = all + side, .prefix = true}));
+  }
+  return txn;
 }
 
 Status PermitWaiter::on_limit_response(const TxnResult& result) {

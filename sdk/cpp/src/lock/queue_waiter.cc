@@ -86,7 +86,7 @@ bool QueueWaiter::found_stale_key(const TxnResult& result) {
 
 // A marker or witness is younger than its holder's key, so one that is the oldest key has no holder.
 bool QueueWaiter::found_stale_marker(const KeyValue& oldest) {
-  if (!is_marker_key(oldest) || is_data_key(oldest) || !check_not_below(hold_.name(), oldest.key)) return false;
+  if (!is_marker_key(oldest) || is_data_key(oldest)) return false;
   stale_ = oldest;
   return true;
 }
