@@ -232,6 +232,19 @@ TEST(Scenario, AHolderThatHasWaitedCanCommitTheLargestTransaction) {
   });
 }
 
+// Random runs allow the markers of these three kinds, because they cannot tell which holders have waited.
+TEST(Scenario, AHolderWithAnIdentityThatHasNotWaitedWritesNoMarker) {
+  for (const auto acquire : {lock_writer, lock_reader, take_one_of_two_permits}) {
+    play(Protocol::kIdentity, [acquire](Simulation& sim, const Client& client) {
+      Lock lock = Queued<Lock>(sim, long_session(client), acquire).await().or_throw();
+      const std::string key = lock.key();
+      EXPECT_TRUE(lock.commit(put("first")));
+      EXPECT_TRUE(lock.commit_and_unlock(put("last")));
+      EXPECT_EQ(sim.history().changes(key).size(), 2U);  // its creation and its deletion
+    });
+  }
+}
+
 // Without the ready key, the participant that is back would count for the next round.
 TEST(Scenario, ARepeatedLeaveDoesNotEndARoundIntoWhichARestoreHasReturnedAParticipant) {
   play([](Simulation& sim, const Client& client) {
