@@ -8,7 +8,7 @@ target_include_directories(conclave_sim_sdk_clients PUBLIC ${PROJECT_SOURCE_DIR}
 target_link_libraries(conclave_sim_sdk_clients PUBLIC conclave_sdk PRIVATE conclave_options $<LINK_ONLY:conclave_sim_sdk_members>)
 
 file(GLOB workloads CONFIGURE_DEPENDS workloads/*.cc)
-conclave_test(sim_sdk_test DEPS sim_sdk_clients LABELS sim
+conclave_test(sim_sdk_test PER_FILE sim_sdk_ DEPS sim_sdk_clients LABELS sim
   SOURCES app.cc call.cc faults.cc plan.cc run.cc scenarios_test.cc sdk_test.cc simulation.cc views_test.cc ${workloads}
           bursts_test.cc holds_test.cc idle_client_test.cc progress_test.cc rebuilt_range_test.cc restores_test.cc
           foreign_keys_test.cc new_watch_test.cc session_timing_test.cc wait_deadline_test.cc)
