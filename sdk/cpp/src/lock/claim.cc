@@ -136,9 +136,7 @@ Result<std::vector<KeyValue>> Claim::read_queue(const CallOptions& call, std::in
   const Limit until(call, core().call_timeout());
   if (auto released = block(core(), core().releases().wait(spec.name, until)); !released)
     return fail(std::move(released.error()));
-  RangeOptions range = oldest_key(spec.queue());
-  range.limit = limit;
-  auto found = block(core(), read_range(core(), range, until));
+  auto found = block(core(), read_oldest_keys(core(), spec.queue(), limit, until));
   if (!found) return fail(std::move(found.error()));
   std::vector<KeyValue>& keys = found->kvs;
   if (keys.empty()) return keys;

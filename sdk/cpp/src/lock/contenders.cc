@@ -94,6 +94,16 @@ std::optional<ContenderKey> parse_contender_key(const KeyValue& kv) {
   return std::nullopt;
 }
 
+bool is_marker_key(const KeyValue& kv) {
+  const std::string suffix = marker_key("");
+  if (!kv.key.ends_with(suffix)) return false;
+  if (kv.lease == LeaseId{}) return true;
+  KeyValue holder;
+  holder.key = kv.key.substr(0, kv.key.size() - suffix.size());
+  holder.lease = kv.lease;
+  return parse_contender_key(holder).has_value();
+}
+
 std::string quote_name(std::string_view text) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   const std::size_t size = truncate_utf8(text, kQuotedNameMax).size();

@@ -33,7 +33,10 @@ Error blocked_by_data_key(const std::string& name, const KeyValue& kv);
 // etcd's Go RWMutex orders keys by their last modification, so the key of a SharedMutex must not be rewritten. Its
 // commits are counted in a second key. That one is younger and is deleted with the first, so it blocks no one else.
 inline std::string marker_key(const std::string& key) { return key + "--0"; }
-inline bool is_marker_key(const KeyValue& kv) { return kv.key.ends_with("--0"); }
+// Requires that the key's name has its lease. Without a lease, as in a keys_only range of etcd 3.7, the suffix decides.
+bool is_marker_key(const KeyValue& kv);
+// A marker or witness is younger than its holder's key, so one that is the oldest key has no holder.
+inline bool is_stale_marker(const KeyValue& oldest) { return is_marker_key(oldest) && !is_data_key(oldest); }
 
 // What the form of a contender's key shows. `name` points into the key.
 struct ContenderKey {

@@ -42,6 +42,16 @@ RangeOptions oldest_key(std::string prefix) {
           .sort_by = SortTarget::kCreate};
 }
 
+Task<Result<RangeResult>> read_oldest_keys(Core& core, std::string prefix, std::int64_t count, Limit limit) {
+  RangeOptions range = oldest_key(std::move(prefix));
+  range.limit = count;
+  while (true) {
+    auto found = co_await read_range(core, range, limit);
+    if (!found || found->kvs.empty() || !is_stale_marker(found->kvs.front())) co_return std::move(found);
+    range.min_create_revision = Revision{number(found->kvs.front().create_revision) + 1};
+  }
+}
+
 // Shared with the reads, which may outlast the wait.
 class HolderLookup::Reader : public std::enable_shared_from_this<Reader> {
  public:
@@ -67,7 +77,7 @@ class HolderLookup::Reader : public std::enable_shared_from_this<Reader> {
 
   // Returns whether the cluster has responded.
   Task<bool> read(TimePoint deadline) {
-    auto found = co_await read_range(core(), oldest_key(spec_.queue()), Limit(deadline, ended_.get_token()));
+    auto found = co_await read_oldest_keys(core(), spec_.queue(), 1, Limit(deadline, ended_.get_token()));
     if (found && !found->kvs.empty()) remember(std::move(found->kvs.front()));
     co_return found.has_value();
   }

@@ -2,6 +2,7 @@
 // before its own, so the holder has to be read. For the timeout, that happens shortly before the deadline.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,5 +41,8 @@ class HolderLookup {
 
 // Reads the oldest key with this prefix.
 RangeOptions oldest_key(std::string prefix);
+
+// Reads the oldest `count` keys (0: all) with this prefix, from the first one that is no stale marker.
+Task<Result<RangeResult>> read_oldest_keys(Core& core, std::string prefix, std::int64_t count, Limit limit);
 
 }  // namespace conclave::inline v1::internal

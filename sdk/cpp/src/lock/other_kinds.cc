@@ -6,12 +6,8 @@
 
 namespace conclave::inline v1::internal {
 
-namespace {
-constexpr std::int64_t kFirstCreatedKeys = 8;  // more than one, for an etcd client that waits behind data
-}
-
-Op read_first_created(RangeOptions range) {
-  range.limit = kFirstCreatedKeys;
+Op read_first_created(RangeOptions range, std::int64_t count) {
+  range.limit = count;
   range.order = SortOrder::kAscend;
   range.sort_by = SortTarget::kCreate;
   return op::range(std::move(range));

@@ -2,6 +2,7 @@
 // a mutex, an election or a writer sees every key there.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "conclave/lock_list.h"
@@ -13,8 +14,11 @@ namespace conclave::inline v1::internal {
 // Holds a semaphore's limit. It stays, so other kinds of lock are refused once it exists.
 inline std::string limit_key(const std::string& name) { return name + "/limit"; }
 
-// Reads the first few keys that were created in `range`. A mutex or a writer is granted only to the very first.
-Op read_first_created(RangeOptions range);
+constexpr std::int64_t kFirstCreatedKeys = 8;  // more than one, for an etcd client that waits behind data
+
+// Reads the first `count` keys (0: all) that were created in `range`. A mutex or a writer is granted only to the very
+// first that is no stale marker.
+Op read_first_created(RangeOptions range, std::int64_t count = kFirstCreatedKeys);
 
 // kFailedPrecondition if `result` has read a key of a lock that has the name of `hold`, but is not of `kind`. Keys that
 // are younger than that of `hold` do not count, because their own callers are refused.

@@ -55,25 +55,25 @@ class PermitWaiter final : public Waiter {
   std::set<std::string> older_;
   Revision watch_from_{};
   // From the last attempt to store the limit.
-  KeyValue oldest_below_name_;
+  std::optional<KeyValue> oldest_data_;  // the oldest key below the name, if that is data
   std::int64_t checked_at_ = 0;
+  bool lists_all_ = false;
 };
 
-// Other kinds of lock are refused once the limit exists, so only its creation has to look for them. A new mutex gets
-// no turn as long as any older key remains. A new reader does, and so does a writer behind a stale marker.
+// Other kinds of lock are refused once the limit exists, so only its creation has to look for them. No key may have
+// been created since it looked. Data may be written all the time, but while a data key is the oldest, it refuses every
+// new mutex and writer, which leaves only the readers to check.
 Txn PermitWaiter::store_limit() const {
   const std::string all = hold_.name().name + "/";
-  const KeyValue& oldest = oldest_below_name_;
+  const std::string readers = all + "read/";
   Txn txn;
-  txn.when(compare::missing(limit_key_), oldest.key.empty()
-                                             ? compare::create_revision(all).all_with_prefix() == 0
-                                             : compare::create_revision(oldest.key) == oldest.create_revision)
-      .then(op::put(limit_key_, std::to_string(limit_)))
-      .otherwise(op::get(limit_key_), read_first_created({.key = all, .prefix = true}));
-  for (const char* side : {"read/", "write/"}) {
-    txn.when(compare::create_revision(all + side).all_with_prefix() < checked_at_ + 1)
-        .otherwise(read_first_created({.key = all + side, .prefix = true}));
-  }
+  txn.when(compare::missing(limit_key_),
+           compare::create_revision(oldest_data_ ? readers : all).all_with_prefix() < checked_at_ + 1);
+  if (oldest_data_) txn.when(compare::create_revision(oldest_data_->key) == oldest_data_->create_revision);
+  txn.then(op::put(limit_key_, std::to_string(limit_)))
+      .otherwise(op::get(limit_key_),
+                 read_first_created({.key = all, .prefix = true}, lists_all_ ? 0 : kFirstCreatedKeys),
+                 op::range({.key = readers, .prefix = true}));
   return txn;
 }
 
@@ -82,8 +82,16 @@ Status PermitWaiter::on_limit_response(const TxnResult& result) {
     step_ = Step::kEnqueue;
     return {};
   }
-  oldest_below_name_ = key_in(result, 1);
-  checked_at_ = number(result.revision);
+  const auto listed = range_result(result, 1);
+  if (!listed) return fail(listed.error());
+  const std::vector<KeyValue>& keys = (*listed)->kvs;
+  oldest_data_ = !keys.empty() && is_data_key(keys.front()) ? std::optional(keys.front()) : std::nullopt;
+  if ((*listed)->more && !oldest_data_) {  // an unlisted key may get the lock, so the next attempt must fail
+    lists_all_ = true;
+    checked_at_ = 0;
+  } else {
+    checked_at_ = number(result.revision);
+  }
   return check_no_other_kind(hold_, LockKind::kSemaphore, result);
 }
 

@@ -84,9 +84,8 @@ bool QueueWaiter::found_stale_key(const TxnResult& result) {
   return true;
 }
 
-// A marker or witness is younger than its holder's key, so one that is the oldest key has no holder.
 bool QueueWaiter::found_stale_marker(const KeyValue& oldest) {
-  if (!is_marker_key(oldest) || is_data_key(oldest)) return false;
+  if (!is_stale_marker(oldest)) return false;
   stale_ = oldest;
   return true;
 }

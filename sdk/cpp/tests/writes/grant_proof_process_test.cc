@@ -9,6 +9,7 @@
 
 #include "admin/headerless_call.h"
 #include "conclave/cluster_admin.h"
+#include "session/lease_requests.h"
 #include "support/lost_response.h"
 #include "support/test_wait.h"
 
@@ -38,7 +39,11 @@ class AfterWaiting : public testing::LostResponse {
     return second.get().or_throw();
   }
 
-  void leave_marker(const std::string& key) const { (void)root.put(key, "", {.lease = session.lease()}).or_throw(); }
+  // Stores a marker without its holder's key, which would be `before`, the lease and `after`.
+  void leave_marker(const std::string& before, const std::string& after = "") const {
+    const std::string key = before + internal::lease_name(session.lease()) + after + "--0";
+    (void)root.put(key, "", {.lease = session.lease()}).or_throw();
+  }
 
   void raise_no_space_alarm() const {
     const auto activate = internal::Json::object()
@@ -55,8 +60,8 @@ class AfterWaiting : public testing::LostResponse {
 TEST_F(AfterWaiting, EachSideOfASharedMutexPassesAMarkerThatItMayNotDelete) {
   const SharedMutex writer = side("write");
   const SharedMutex reader = side("read");
-  leave_marker("locks/rw/read/a-1--0");
-  leave_marker("locks/rw/write/a-2--0");
+  leave_marker("locks/rw/read/", "-1");
+  leave_marker("locks/rw/write/", "-2");
   const std::vector<std::function<Lock()>> acquisitions{[&] { return writer.lock({.timeout = 30s}).or_throw(); },
                                                         [&] { return reader.lock_shared({.timeout = 30s}).or_throw(); },
                                                         [&] { return writer.try_lock().or_throw().value(); },
@@ -72,7 +77,7 @@ TEST_F(AfterWaiting, EachSideOfASharedMutexPassesAMarkerThatItMayNotDelete) {
 }
 
 TEST_F(AfterWaiting, AMutexHolderCommitsAlthoughAWitnessWasLeftBehind) {
-  leave_marker("locks/m/a--0");
+  leave_marker("locks/m/");
   Lock lock = Mutex(session, "locks/m").lock({.timeout = 30s}).or_throw();
   EXPECT_TRUE(lock.commit(order("1")));
 }

@@ -7,6 +7,7 @@
 #include "conclave/text.h"
 #include "fallback/applied_txn.h"
 #include "runtime/blocking.h"
+#include "session/lease_requests.h"
 #include "support/lost_response.h"
 #include "support/random_txn.h"
 #include "support/test_wait.h"
@@ -154,10 +155,11 @@ TEST_F(LostResponseInFallback, ASharedMutexKeepsItsPlaceAndLeavesNoMarker) {
 
 TEST_F(LostResponse, TheMarkerOfAStalledHolderBlocksNoWaiter) {
   const SharedMutex mutex(session, "locks/rw");
-  for (const char* key : {"locks/rw/write/a-1", "locks/rw/write/a-1--0"})
+  const std::string stalled = "locks/rw/write/" + internal::lease_name(session.lease()) + "-9999";
+  for (const std::string& key : {stalled, stalled + "--0"})
     (void)root.put(key, "", {.lease = session.lease()}).or_throw();
   EXPECT_EQ(mutex.lock({.timeout = 300ms}).error().code, Code::kDeadlineExceeded);
-  deletion_of("locks/rw/write/a-1")();
+  deletion_of(stalled)();
   const Lock lock = mutex.lock({.timeout = 20s}).or_throw();
   EXPECT_TRUE(lock.commit(order("1")));
 }
