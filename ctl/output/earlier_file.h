@@ -15,8 +15,9 @@ inline bool keep_if_store_lost_writes(const AtomicFile& file, std::int64_t previ
   // A recovery since the file was saved has taken the revision past this floor. Writes alone do that only if the file
   // is from shortly after an earlier recovery, and then one file too many is kept.
   const std::int64_t floor = revision_floor(file.previous_time());
-  const bool recovered =
-      previous > 0 && ((previous < floor && floor <= store) || store - previous >= kRevisionJumpWithoutClock);
+  // A jump without a floor begins at the backup's revision, which may be below the file's.
+  const bool jumped = store - previous >= kRevisionJumpWithoutClock / 2;
+  const bool recovered = previous > 0 && ((previous < floor && floor <= store) || jumped);
   if (previous <= store && !recovered) return false;
   file.keep_previous(std::string(recovered ? "the store was recovered and is" : "the store is") + " at revision " +
                      std::to_string(store) + ", but the file had revision " + std::to_string(previous));

@@ -57,6 +57,14 @@ class Server:
         if wait:
             self.wait_ready()
 
+    def restore(self, backup, *flags):
+        """Replaces the data with that of a backup file, and starts again."""
+        self.kill()
+        shutil.rmtree(os.path.join(self.folder, "data"))
+        program, *server_flags = self.command()
+        subprocess.run([program, "snapshot", "restore", backup, *server_flags, *flags], capture_output=True, timeout=60, check=True)
+        self.start()
+
     def wait_ready(self, seconds=30):
         end = time.monotonic() + seconds
         while time.monotonic() < end:

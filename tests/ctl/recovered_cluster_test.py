@@ -39,6 +39,11 @@ class Recovered(unittest.TestCase):
         self.restart("--force-new-cluster")
         self.expect_kept_files(revision=int(self.member.put("k", "recovered")["header"]["revision"]) + 3)
 
+    def test_a_save_keeps_the_file_if_the_revision_is_ahead_of_the_clock(self):
+        self.ctl("snapshot", "save", self.directory / "first")
+        self.member.restore(self.directory / "first", f"--bump-revision={8 * 10**12}", "--mark-compacted")
+        self.expect_kept_files(revision=int(self.member.put("k", "bumped")["header"]["revision"]) + 3)
+
     def expect_kept_files(self, revision):
         commands = (["snapshot", "save", self.directory / "saved"], ["export", self.directory / "exported"])
         self.lose_writes_after(lambda: [self.ctl(*command) for command in commands])

@@ -1,9 +1,11 @@
 """Locks and elections."""
 import asyncio
 import gc
+import shutil
 import threading
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 from conclave_sdk import Client, Closed, Code, Compare, DeadlineExceeded, Error, Leader, LockLost, Put
@@ -131,6 +133,25 @@ def test_a_forced_start_ends_the_session_because_writes_may_be_lost(server):
     with Client(timeout=30, session_ttl=600) as client:
         lock = client.lock("locks/a")
         server.kill()
+        server.flags.append("--force-new-cluster")
+        server.start()
+        assert client.get(lock.key) and lock.wait_lost(30)
+
+
+def test_a_forced_start_ends_the_session_if_the_revision_is_ahead_of_the_clock(server, ctl, tmp_path):
+    ctl("snapshot", "save", tmp_path / "backup")
+    server.restore(tmp_path / "backup", f"--bump-revision={8 * 10**12}", "--mark-compacted")
+    data = Path(server.folder, "data")
+    with Client(timeout=30, session_ttl=600) as client:
+        lock = client.lock("locks/a")
+        server.kill()
+        older = shutil.copytree(data, tmp_path / "older")
+        server.start()
+        for _ in range(3):
+            client.put("k", "lost")
+        server.kill()
+        shutil.rmtree(data)
+        shutil.move(older, data)
         server.flags.append("--force-new-cluster")
         server.start()
         assert client.get(lock.key) and lock.wait_lost(30)

@@ -13,7 +13,8 @@ namespace conclave::inline v1::internal {
 namespace {
 // A client that reads from a lagging member asks no more often than this.
 constexpr std::chrono::seconds kAskEvery{1};
-constexpr std::int64_t kRecoveryJumpMin = 1'000'000'000;  // more than a cluster writes between two responses
+// More than a cluster writes between two responses. A jump of a billion begins below the revisions that were lost.
+constexpr std::int64_t kRecoveryJumpMin = 500'000'000;
 }  // namespace
 
 History::Known History::known() const {
