@@ -1,5 +1,6 @@
 #include "conclave/leader_view.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -10,6 +11,7 @@
 #include "client/core.h"
 #include "client/view_handle.h"
 #include "conclave/nonblocking.h"
+#include "lock/contenders.h"
 #include "runtime/weak_call.h"
 #include "watch/follower.h"
 
@@ -132,8 +134,9 @@ void LeaderCore::remove(const std::string& key) {
 
 // Nobody can be elected behind a key of a name below this one.
 std::optional<Leader> LeaderCore::oldest() {
-  if (candidates_.empty()) return std::nullopt;
-  const KeyValue& kv = candidates_.begin()->second;
+  const auto first = std::ranges::find_if(candidates_, [](const auto& one) { return !is_stale_marker(one.second); });
+  if (first == candidates_.end()) return std::nullopt;
+  const KeyValue& kv = first->second;
   if (kv.key.find('/', range_.size()) != std::string::npos) {
     if (named_ != kv.key)
       core_->log(LogLevel::kWarning,

@@ -165,6 +165,9 @@ TEST_F(MixedKinds, AStaleMarkerIsNotTakenForTheHolder) {
   leave_marker("l/");
   leave_marker("l/nested/");
   EXPECT_FALSE(Election(one, "l").leader().or_throw());
+  const LeaderView view = LeaderView::open(client, {.election = "l"}).or_throw();
+  view.wait_ready({.timeout = 30s}).or_throw();
+  EXPECT_FALSE(view.leader());
   const Lock writing = SharedMutex(two, "l").lock().or_throw();
   const std::vector<Contender> listed = SharedMutex(one, "l").contenders().or_throw();
   ASSERT_EQ(listed.size(), 1U);
@@ -208,6 +211,20 @@ TEST_F(MixedKinds, APermitIsRefusedForACallerThatHasJustJoinedTheQueue) {
   const auto refused = permit.finish();
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().message, mutex.key() + " belongs to another kind of lock on l");
+}
+
+TEST_F(MixedKinds, NewDataDoesNotDelayTheLimitBehindDataOrANestedName) {
+  for (const bool nested : {false, true}) {
+    client.del("l/", {.prefix = true}).or_throw();
+    const auto lock = nested ? Mutex(one, "l/nested").try_lock().or_throw() : std::nullopt;
+    for (int i = 0; i < 40; ++i) client.put("l/old" + std::to_string(i), "data").or_throw();
+    Stepped permit(client, two, HoldKind::kPermit);
+    for (int i = 0; i < 3; ++i) {
+      client.put("l/new" + std::to_string(i), "data").or_throw();
+      ASSERT_EQ(permit.step().or_throw(), Next::kRequest);
+    }
+    EXPECT_TRUE(client.get("l/limit").or_throw()) << nested;
+  }
 }
 
 TEST_F(MixedKinds, APermitIsRefusedForAHolderBehindManyStaleMarkers) {

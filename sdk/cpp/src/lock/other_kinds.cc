@@ -1,5 +1,6 @@
 #include "lock/other_kinds.h"
 
+#include <string_view>
 #include <utility>
 
 #include "lock/contenders.h"
@@ -11,6 +12,12 @@ Op read_first_created(RangeOptions range, std::int64_t count) {
   range.order = SortOrder::kAscend;
   range.sort_by = SortTarget::kCreate;
   return op::range(std::move(range));
+}
+
+bool is_obstacle(const std::string& name, const KeyValue& oldest) {
+  const std::string_view rest = std::string_view(oldest.key).substr(name.size() + 1);
+  const bool nested = rest.find('/') != rest.npos && !rest.starts_with("read/") && !rest.starts_with("write/");
+  return is_data_key(oldest) || (nested && !is_marker_key(oldest));
 }
 
 Status check_no_other_kind(const Hold& hold, LockKind kind, const TxnResult& result) {

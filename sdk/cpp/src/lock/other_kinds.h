@@ -20,6 +20,9 @@ constexpr std::int64_t kFirstCreatedKeys = 8;  // more than one, for an etcd cli
 // first that is no stale marker.
 Op read_first_created(RangeOptions range, std::int64_t count = kFirstCreatedKeys);
 
+// Whether every new mutex and writer is refused while `oldest` is the oldest key below `name`.
+bool is_obstacle(const std::string& name, const KeyValue& oldest);
+
 // kFailedPrecondition if `result` has read a key of a lock that has the name of `hold`, but is not of `kind`. Keys that
 // are younger than that of `hold` do not count, because their own callers are refused.
 Status check_no_other_kind(const Hold& hold, LockKind kind, const TxnResult& result);

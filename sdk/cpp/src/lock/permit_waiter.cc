@@ -55,21 +55,20 @@ class PermitWaiter final : public Waiter {
   std::set<std::string> older_;
   Revision watch_from_{};
   // From the last attempt to store the limit.
-  std::optional<KeyValue> oldest_data_;  // the oldest key below the name, if that is data
+  std::optional<KeyValue> obstacle_;  // the oldest key below the name, if is_obstacle()
   std::int64_t checked_at_ = 0;
   bool lists_all_ = false;
 };
 
 // Other kinds of lock are refused once the limit exists, so only its creation has to look for them. No key may have
-// been created since it looked. Data may be written all the time, but while a data key is the oldest, it refuses every
-// new mutex and writer, which leaves only the readers to check.
+// been created since it looked. Data may be written all the time, so behind an obstacle only the readers are checked.
 Txn PermitWaiter::store_limit() const {
   const std::string all = hold_.name().name + "/";
   const std::string readers = all + "read/";
   Txn txn;
   txn.when(compare::missing(limit_key_),
-           compare::create_revision(oldest_data_ ? readers : all).all_with_prefix() < checked_at_ + 1);
-  if (oldest_data_) txn.when(compare::create_revision(oldest_data_->key) == oldest_data_->create_revision);
+           compare::create_revision(obstacle_ ? readers : all).all_with_prefix() < checked_at_ + 1);
+  if (obstacle_) txn.when(compare::create_revision(obstacle_->key) == obstacle_->create_revision);
   txn.then(op::put(limit_key_, std::to_string(limit_)))
       .otherwise(op::get(limit_key_),
                  read_first_created({.key = all, .prefix = true}, lists_all_ ? 0 : kFirstCreatedKeys),
@@ -85,8 +84,9 @@ Status PermitWaiter::on_limit_response(const TxnResult& result) {
   const auto listed = range_result(result, 1);
   if (!listed) return fail(listed.error());
   const std::vector<KeyValue>& keys = (*listed)->kvs;
-  oldest_data_ = !keys.empty() && is_data_key(keys.front()) ? std::optional(keys.front()) : std::nullopt;
-  if ((*listed)->more && !oldest_data_) {  // an unlisted key may get the lock, so the next attempt must fail
+  obstacle_.reset();
+  if (!keys.empty() && is_obstacle(hold_.name().name, keys.front())) obstacle_ = keys.front();
+  if ((*listed)->more && !obstacle_) {  // an unlisted key may get the lock, so the next attempt must fail
     lists_all_ = true;
     checked_at_ = 0;
   } else {
