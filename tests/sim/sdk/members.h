@@ -109,7 +109,7 @@ class Members {
 
   virtual const std::deque<History>& histories() const = 0;       // the current one last
   virtual bool converged(std::optional<std::size_t> except) = 0;  // all others are up and have applied equal logs
-  // These describe the leader's state, and return nothing if there is no leader.
+  // These describe the cluster's state, and return nothing if there is no leader.
   virtual std::optional<std::size_t> leases() = 0;
   virtual std::optional<Permission> permission() = 0;  // kNone unless it is one range of all keys
   virtual std::optional<std::size_t> leader() = 0;

@@ -259,7 +259,12 @@ class SimulatedMembers final : public Members {
   std::optional<Permission> permission() override {
     const auto leader = cluster_.leader();
     if (!leader) return std::nullopt;
-    const auth::StatePtr state = cluster_.member(*leader).auth().state();
+    const auto applied = [this](size_t index) { return cluster_.member(index).state().published.applied_index; };
+    size_t newest = *leader;  // unless its store hangs
+    for (size_t i = 0; i < nodes_.size(); ++i) {
+      if (cluster_.is_up(i) && applied(i) > applied(newest)) newest = i;
+    }
+    const auth::StatePtr state = cluster_.member(newest).auth().state();
     const auto& ranges = state->role(kUser)->permissions();
     if (ranges.size() != 1 || !has_all_keys(ranges[0])) return Permission::kNone;
     return ranges[0].permtype() == authpb::Permission::READ ? Permission::kRead : Permission::kReadWrite;
