@@ -5,7 +5,9 @@
 #include <string>
 
 #include "client/calls/drivers.h"
+#include "conclave/config.h"
 #include "conclave/lease.h"
+#include "conclave/nonblocking.h"
 #include "conclave/service_catalog.h"
 #include "sim/sdk/play.h"
 #include "watch/follower.h"
@@ -323,6 +325,33 @@ TEST(Scenario, ACatalogRemembersItsLastLossesAndNoShutdown) {
     ASSERT_EQ(lost.size(), 1000U);
     EXPECT_EQ(lost.back().number, 1005U);
     EXPECT_TRUE(lost.back().age > 20s && lost.back().age < 30s);
+  });
+}
+
+// A reloader reads the history to tell a deletion from a loss. Two of them could occupy both callback threads.
+TEST(Scenario, ReloadersWhoseKeysAreDeletedJustBeforeAnOutageDelayNoOtherCall) {
+  play([](Simulation& sim, const Client& client) {
+    using Reloader = conclave::ConfigReloader<std::size_t>;
+    ASSERT_TRUE(client.put("app/key", "value"));
+    conclave::ConfigOptions<std::size_t> options{.prefix = "app/", .settle = 500ms};
+    options.bind = [](const conclave::ConfigSet& set) -> conclave::Result<std::size_t> { return set.values().size(); };
+    const Reloader first = Reloader::open(client, options).or_throw();
+    const Reloader second = Reloader::open(client, options).or_throw();
+    sim.scheduler.run_for(1s);
+    ASSERT_TRUE(client.del("app/key"));
+    sim.scheduler.run_for(200ms);
+    sim.network.hold_requests(0, true);
+
+    Time completed{};
+    const Time began = sim.scheduler.now();
+    conclave::nonblocking::get(client, "other", {.call = {.timeout = 1s}},
+                               [&](const auto&) { completed = sim.scheduler.now(); });
+    sim.scheduler.run_for(5s);
+    EXPECT_GT(completed, began);
+    EXPECT_LT(completed, began + 1100ms);
+    EXPECT_EQ(first.snapshot()->value, 0U);
+    EXPECT_EQ(second.snapshot()->value, 0U);
+    sim.network.hold_requests(0, false);
   });
 }
 

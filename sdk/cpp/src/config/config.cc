@@ -72,6 +72,7 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   void wake_open();
   void on_change();
   void on_view();
+  void reapply() { follows_live_keys() ? on_change() : on_view(); }  // the live keys may not have settled
   void on_trouble(const Error& error);
   void refresh();
   void schedule_recheck();
@@ -122,7 +123,7 @@ Status Reloader::Impl::start() {
   }
   source_ = follows_live_keys() ? make_live_source(handle_->core(), hooks_.prefix, hooks)
                                 : std::make_shared<LayerFollower>(handle_->core(), layers, selected, hooks);
-  applier_ = std::make_unique<ConfigApplier>(core(), hooks_, reporters_);
+  applier_ = std::make_unique<ConfigApplier>(core(), hooks_, reporters_, weak_call(this, &Impl::reapply));
   if (const auto read = applier_->refresh_identities(); !read) return fail(read.error());
   source_->start();
   closer_ = core().on_close([source = source_, reporters = reporters_, wake = weak_call(this, &Impl::wake_open)] {
@@ -189,7 +190,7 @@ Status Reloader::Impl::open() {
     if (recheck_due_) schedule_recheck();
     if (!news_) return {};
   }
-  follows_live_keys() ? on_change() : on_view();  // see on_change()
+  reapply();
   return {};
 }
 

@@ -91,6 +91,7 @@ std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view
     report();  // become visible first, so that the program can start with the canary
     return std::nullopt;
   }
+  if (!last_good_.read_history(view, running_)) return std::nullopt;
   (void)refresh_identities();
   const Offer live = live_offer(view);
   const Canaries canaries = allowed_canaries(view);

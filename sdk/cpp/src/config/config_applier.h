@@ -5,6 +5,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -28,9 +29,10 @@ class ConfigApplier {
   };
   using Reporters = std::vector<std::shared_ptr<AdoptionReporter>>;  // one for each layer; none without adoption
 
-  // The references must outlive this object.
-  ConfigApplier(Core& core, const ReloaderHooks& hooks, Reporters reporters)
-      : core_(core), hooks_(hooks), reporters_(std::move(reporters)) {}
+  // The references must outlive this object. `reapply` is called on any thread when a read that apply() needs has
+  // ended.
+  ConfigApplier(Core& core, const ReloaderHooks& hooks, Reporters reporters, std::function<void()> reapply)
+      : core_(core), hooks_(hooks), reporters_(std::move(reporters)), last_good_(core, hooks, std::move(reapply)) {}
 
   // These are called by one thread at a time. apply() returns nothing while it cannot decide yet. For `again`, see
   // ConfigOptions::recheck.
@@ -84,7 +86,7 @@ class ConfigApplier {
   std::atomic<std::uint64_t> release_{0};  // a packed RunningRelease, which a forked child reads without a lock
 
   SnapshotBuilder builder_{core_, hooks_};
-  LastGoodConfig last_good_{core_, hooks_};
+  LastGoodConfig last_good_;
   std::vector<Layer> layers_ = make_layers(hooks_);
   std::optional<Offer> running_;
   std::uint64_t unnoticed_resets_ = 0;  // snapshots count them in addition to those of their offer

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "codec/codec.h"
 #include "config/merge.h"
 #include "config/text.h"
 
@@ -69,27 +68,65 @@ LastGoodConfig::Former LastGoodConfig::former(const ConfigView& view, std::size_
   return values != nullptr ? Former{has_keys(layer, *values), cached->revision} : Former();
 }
 
-// Whether the cluster once had these keys, so that a client has deleted them.
-bool LastGoodConfig::history_has(std::size_t layer, const Former& former) const {
-  const RangeOptions range{.key = layers_[layer], .prefix = true, .revision = former.revision, .keys_only = true};
-  auto reply =
-      core_.call(range_request(core_.keys(), range), {.timeout = std::chrono::seconds(2), .stop = hooks_.call.stop});
-  if (reply) return has_keys(layer, ConfigValues::of(layers_[layer], take_range(*reply, core_.keys())).values);
-  // The revision may be compacted. A reloader that has followed the cluster since then would have noticed a reset.
-  return former.followed_since;
+// Deleting the last key restores the defaults, but losing the cluster's data does not. A release is never empty.
+LastGoodConfig::Loss LastGoodConfig::loss_of(const ConfigView& view, std::size_t layer,
+                                             const std::optional<ConfigOffer>& running) const {
+  const auto& state = view.layers[layer].state;
+  if (hooks_.allow_empty || has_keys(layer, view.layers[layer].live)) return Loss::kNone;
+  const bool only_canaries = state && state->live == 0 && state->last != 0;
+  if (running && running->parts[layer].release.canary && !only_canaries) return Loss::kCertain;
+  const Former before = former(view, layer, running);
+  if (!before.has_keys) return Loss::kNone;
+  const bool released = state && state->live != 0 && view.layers[layer].live.empty();
+  return released || before.revision > view.revision ? Loss::kCertain : Loss::kUnlessInHistory;
 }
 
-// Deleting the last key restores the defaults, but losing the cluster's data does not. A release is never empty.
+Task<void> LastGoodConfig::read_layer(Core& core, std::vector<std::string> layers, std::size_t layer, Limit limit,
+                                      std::shared_ptr<HistoryRead> read) {
+  const RangeOptions range{.key = layers[layer], .prefix = true, .revision = read->revision, .keys_only = true};
+  const auto found = co_await read_range(core, range, limit);
+  if (!found) {
+    read->state = HistoryRead::State::kFailed;
+  } else if (config::has_own_keys(layers, range.key, ConfigValues::of(range.key, *found).values)) {
+    read->state = HistoryRead::State::kFound;
+  } else {
+    read->state = HistoryRead::State::kMissing;
+  }
+}
+
+bool LastGoodConfig::read_history(const ConfigView& view, const std::optional<ConfigOffer>& running) {
+  bool ended = true;
+  for (std::size_t i = 0; i < layers_.size(); ++i) {
+    std::shared_ptr<HistoryRead>& read = reads_[i];
+    if (loss_of(view, i, running) != Loss::kUnlessInHistory) {
+      read.reset();
+      continue;
+    }
+    const Revision revision = former(view, i, running).revision;
+    if (!read || read->revision != revision || read->resets != view.resets ||
+        (read->state == HistoryRead::State::kFailed && read->view_revision != view.revision)) {
+      read = std::make_shared<HistoryRead>();
+      read->revision = revision;
+      read->view_revision = view.revision;
+      read->resets = view.resets;
+      const Limit limit(after(std::chrono::seconds(2)), hooks_.call.stop);
+      core_.operations().start(read_layer(core_, layers_, i, limit, read), on_read_);
+    }
+    ended = ended && read->state != HistoryRead::State::kPending;
+  }
+  return ended;
+}
+
 Status LastGoodConfig::check_not_lost(const ConfigView& view, std::size_t layer,
                                       const std::optional<ConfigOffer>& running) const {
-  const auto& state = view.layers[layer].state;
-  if (hooks_.allow_empty || has_keys(layer, view.layers[layer].live)) return {};
-  const bool only_canaries = state && state->live == 0 && state->last != 0;
-  const bool loses_canary = running && running->parts[layer].release.canary && !only_canaries;
-  const Former before = former(view, layer, running);
-  if (!loses_canary && !before.has_keys) return {};
-  const bool released = state && state->live != 0 && view.layers[layer].live.empty();
-  if (!loses_canary && !released && before.revision <= view.revision && history_has(layer, before)) return {};
+  const Loss loss = loss_of(view, layer, running);
+  if (loss == Loss::kNone) return {};
+  if (loss == Loss::kUnlessInHistory && reads_[layer]) {
+    const HistoryRead::State state = reads_[layer]->state;
+    if (state == HistoryRead::State::kFound) return {};
+    // The revision may be compacted. A reloader that has followed the cluster since then would have noticed a reset.
+    if (state == HistoryRead::State::kFailed && former(view, layer, running).followed_since) return {};
+  }
   return fail(
       Code::kFailedPrecondition,
       layers_[layer] +

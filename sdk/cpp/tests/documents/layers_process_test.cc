@@ -193,11 +193,16 @@ TEST_F(ConfigLayers, KeysThatAreWrittenAfterAViewDoNotHideALoss) {
   const Revision deleted = client.del("orders/key").or_throw().revision;
   internal::ReloaderHooks hooks;
   hooks.prefix = "orders/";
-  internal::LastGoodConfig last_good(*internal::Access::handle(client)->core(), hooks);
+  internal::LastGoodConfig last_good(*internal::Access::handle(client)->core(), hooks, [] {});
   const auto values = std::make_shared<Result<ConfigMap>>(ConfigMap{{"key", "old"}});
   last_good.set({.parts = {{.values = values}}, .revision = written});
-  EXPECT_FALSE(last_good.check_not_lost({.layers = {{}}, .revision = restored, .resets = 1}, 0, std::nullopt));
-  EXPECT_TRUE(last_good.check_not_lost({.layers = {{}}, .revision = deleted, .resets = 1}, 0, std::nullopt));
+  const auto check_at = [&](Revision revision) {
+    const internal::ConfigView view{.layers = {{}}, .revision = revision, .resets = 1};
+    EXPECT_TRUE(testing::eventually([&] { return last_good.read_history(view, std::nullopt); }));
+    return last_good.check_not_lost(view, 0, std::nullopt);
+  };
+  EXPECT_FALSE(check_at(restored));
+  EXPECT_TRUE(check_at(deleted));
 }
 
 TEST_F(ConfigLayers, TheKeysOfAnInnerLayerDoNotHideALoss) {
