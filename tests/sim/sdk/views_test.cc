@@ -328,15 +328,20 @@ TEST(Scenario, ACatalogRemembersItsLastLossesAndNoShutdown) {
   });
 }
 
+using Reloader = conclave::ConfigReloader<std::size_t>;
+
+Reloader count_keys(const Client& client) {
+  conclave::ConfigOptions<std::size_t> options{.prefix = "app/", .settle = 500ms};
+  options.bind = [](const conclave::ConfigSet& set) -> conclave::Result<std::size_t> { return set.values().size(); };
+  return Reloader::open(client, options).or_throw();
+}
+
 // A reloader reads the history to tell a deletion from a loss. Two of them could occupy both callback threads.
 TEST(Scenario, ReloadersWhoseKeysAreDeletedJustBeforeAnOutageDelayNoOtherCall) {
   play([](Simulation& sim, const Client& client) {
-    using Reloader = conclave::ConfigReloader<std::size_t>;
     ASSERT_TRUE(client.put("app/key", "value"));
-    conclave::ConfigOptions<std::size_t> options{.prefix = "app/", .settle = 500ms};
-    options.bind = [](const conclave::ConfigSet& set) -> conclave::Result<std::size_t> { return set.values().size(); };
-    const Reloader first = Reloader::open(client, options).or_throw();
-    const Reloader second = Reloader::open(client, options).or_throw();
+    const Reloader first = count_keys(client);
+    const Reloader second = count_keys(client);
     sim.scheduler.run_for(1s);
     ASSERT_TRUE(client.del("app/key"));
     sim.scheduler.run_for(200ms);
@@ -352,6 +357,17 @@ TEST(Scenario, ReloadersWhoseKeysAreDeletedJustBeforeAnOutageDelayNoOtherCall) {
     EXPECT_EQ(first.snapshot()->value, 0U);
     EXPECT_EQ(second.snapshot()->value, 0U);
     sim.network.hold_requests(0, false);
+  });
+}
+
+TEST(Scenario, TheDeletionOfAllKeysSettlesOnce) {
+  play([](Simulation& sim, const Client& client) {
+    ASSERT_TRUE(client.put("app/key", "value"));
+    const Reloader reloader = count_keys(client);
+    sim.scheduler.run_for(1s);
+    ASSERT_TRUE(client.del("app/key"));
+    sim.scheduler.run_for(700ms);
+    EXPECT_EQ(reloader.snapshot()->value, 0U);
   });
 }
 

@@ -72,7 +72,7 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   void wake_open();
   void on_change();
   void on_view();
-  void reapply() { follows_live_keys() ? on_change() : on_view(); }  // the live keys may not have settled
+  void reapply();
   void on_trouble(const Error& error);
   void refresh();
   void schedule_recheck();
@@ -190,7 +190,7 @@ Status Reloader::Impl::open() {
     if (recheck_due_) schedule_recheck();
     if (!news_) return {};
   }
-  reapply();
+  follows_live_keys() ? on_change() : on_view();  // see on_change()
   return {};
 }
 
@@ -234,6 +234,14 @@ void Reloader::Impl::on_view() {
   if (open_) queue_->post(weak_call(this, &Impl::apply));
   news_ = true;
   news_came_.notify();
+}
+
+void Reloader::Impl::reapply() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (follows_live_keys() && settle_.is_waiting()) return;  // the keys are applied once they have settled
+  }
+  on_view();
 }
 
 void Reloader::Impl::on_trouble(const Error& error) {

@@ -1,6 +1,7 @@
 #include "config/config_applier.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "config/redaction.h"
 
@@ -82,6 +83,7 @@ std::vector<ConfigOffer> ConfigApplier::offers(const Offer& live, const Canaries
 }
 
 std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view, bool again) {
+  again_due_ = again_due_ || again;
   bool invisible = false;
   for (std::size_t i = 0; i < layers_.size(); ++i) {
     layers_[i].reports = view.layers[i].state.has_value();
@@ -92,6 +94,7 @@ std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view
     return std::nullopt;
   }
   if (!last_good_.read_history(view, running_)) return std::nullopt;
+  again = std::exchange(again_due_, false);
   (void)refresh_identities();
   const Offer live = live_offer(view);
   const Canaries canaries = allowed_canaries(view);

@@ -89,6 +89,7 @@ class ConfigApplier {
   LastGoodConfig last_good_;
   std::vector<Layer> layers_ = make_layers(hooks_);
   std::optional<Offer> running_;
+  bool again_due_ = false;              // from an apply() that could not decide
   std::uint64_t unnoticed_resets_ = 0;  // snapshots count them in addition to those of their offer
   std::vector<Refusal> refusals_;       // of combinations that are still on offer
   std::shared_ptr<void> from_disk_;     // held while the snapshot comes from the cache file

@@ -84,7 +84,7 @@ LastGoodConfig::Loss LastGoodConfig::loss_of(const ConfigView& view, std::size_t
 Task<void> LastGoodConfig::read_layer(Core& core, std::vector<std::string> layers, std::size_t layer, Limit limit,
                                       std::shared_ptr<HistoryRead> read) {
   const RangeOptions range{.key = layers[layer], .prefix = true, .revision = read->revision, .keys_only = true};
-  const auto found = co_await read_range(core, range, limit);
+  const auto found = co_await read_range(core, range, limit, Purpose::kApplication);
   if (!found) {
     read->state = HistoryRead::State::kFailed;
   } else if (config::has_own_keys(layers, range.key, ConfigValues::of(range.key, *found).values)) {
@@ -104,15 +104,17 @@ bool LastGoodConfig::read_history(const ConfigView& view, const std::optional<Co
     }
     const Revision revision = former(view, i, running).revision;
     if (!read || read->revision != revision || read->resets != view.resets ||
-        (read->state == HistoryRead::State::kFailed && read->view_revision != view.revision)) {
+        (read->state == HistoryRead::State::kFailed && read->used_at && read->used_at != view.revision)) {
       read = std::make_shared<HistoryRead>();
       read->revision = revision;
-      read->view_revision = view.revision;
       read->resets = view.resets;
       const Limit limit(after(std::chrono::seconds(2)), hooks_.call.stop);
       core_.operations().start(read_layer(core_, layers_, i, limit, read), on_read_);
     }
     ended = ended && read->state != HistoryRead::State::kPending;
+  }
+  for (const auto& read : reads_) {
+    if (ended && read) read->used_at = view.revision;
   }
   return ended;
 }

@@ -51,10 +51,9 @@ class LastGoodConfig {
   struct HistoryRead {
     enum class State : std::uint8_t { kPending, kFound, kMissing, kFailed };
 
-    Revision revision{};  // that is read
-    // Of the view that started the read.
-    Revision view_revision{};
-    std::uint64_t resets = 0;
+    Revision revision{};              // that is read
+    std::uint64_t resets = 0;         // of the view that started the read
+    std::optional<Revision> used_at;  // the last view that it decided; a failed read is repeated for a later one
     std::atomic<State> state{State::kPending};
   };
   enum class Loss : std::uint8_t { kNone, kCertain, kUnlessInHistory };
