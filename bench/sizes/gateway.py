@@ -2,12 +2,11 @@
 import asyncio
 import json
 from collections.abc import AsyncIterator, Awaitable, Callable
-from typing import Any, TypeVar
+from typing import Any
 
 RETRY_SECONDS = 0.05
 GIVE_UP_SECONDS = 60
-LOST = (OSError, EOFError, asyncio.TimeoutError)
-T = TypeVar("T")
+LOST = (OSError, EOFError)  # OSError includes TimeoutError
 
 
 class Gateway:
@@ -47,11 +46,11 @@ class Gateway:
             return await reader.readexactly(int(headers.split(b"content-length:")[1].split()[0]))
         return await reader.readuntil(b"\r\n0\r\n\r\n")
 
-    async def retry(self, attempt: Callable[[], Awaitable[T]], seconds: float) -> T:
+    async def retry[T](self, attempt: Callable[[], Awaitable[T]], seconds: float) -> T:
         deadline = asyncio.get_running_loop().time() + GIVE_UP_SECONDS
         while True:
             try:
-                async with asyncio.timeout(seconds):  # wait_for can lose a cancellation before Python 3.12
+                async with asyncio.timeout(seconds):
                     return await attempt()
             except LOST as error:
                 if asyncio.get_running_loop().time() > deadline:

@@ -35,7 +35,7 @@ async def first_write(survivors: list[Member], key: str) -> float:
     in_flight: set[asyncio.Task[None]] = set()
 
     async def probe(member: Member) -> None:
-        with suppress(OSError, asyncio.TimeoutError):
+        with suppress(OSError):
             if await asyncio.wait_for(put(member, key), PROBE_SECONDS):
                 acknowledged.append(time.monotonic())
 

@@ -12,7 +12,7 @@ class Exchange(BaseHTTPRequestHandler):
     """One request. If the script does not respond, the connection is closed."""
     protocol_version = "HTTP/1.1"
     upstream: int
-    script: Callable[["Exchange"], object]
+    script: Callable[[Exchange], object]
 
     def serve(self) -> None:
         self.close_connection = True

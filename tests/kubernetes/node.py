@@ -26,7 +26,7 @@ UNVERIFIED.check_hostname, UNVERIFIED.verify_mode = False, ssl.CERT_NONE
 
 
 class Pod(threading.Thread):
-    def __init__(self, node: "Node", item: Json, previous: "Pod | None") -> None:
+    def __init__(self, node: Node, item: Json, previous: Pod | None) -> None:
         super().__init__(daemon=True)
         self.node, self.metadata, self.spec, self.previous = node, item["metadata"], item["spec"], previous
         self.name, self.log = self.metadata["name"], node.directory / f"{self.metadata['uid']}.log"

@@ -26,7 +26,7 @@ def test_an_asyncio_timeout_is_a_failure(orders, around, inside):
             await asyncio.wait_for(asyncio.Event().wait(), inside)
 
     for _ in range(3):
-        with pytest.raises(asyncio.TimeoutError):
+        with pytest.raises(TimeoutError):
             asyncio.run(asyncio.wait_for(call(), around))
     assert in_rotation(orders) == {"b"}
 

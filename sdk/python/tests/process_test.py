@@ -139,7 +139,7 @@ def test_exit_releases_everything_despite_stuck_threads_and_callbacks(script, ot
 def test_a_forked_child_cannot_use_or_end_its_parents_objects(script):
     process = script("""
         import warnings
-        warnings.simplefilter("ignore")  # Python 3.12 warns of fork() in a process with threads
+        warnings.simplefilter("ignore")  # Python warns of fork() in a process with threads
         config, watch, lock = client.config("p/", parse=dict), client.watch("k"), client.lock("a")
         registration, found = client.register("s", "127.0.0.1", 1, check=lambda: True), client.discover("s")
         if os.fork() == 0:

@@ -53,7 +53,7 @@ def test_timeouts_at_any_moment_lose_no_item(other):
                 await jobs.put(str(number))
                 try:
                     seen.append(await asyncio.wait_for(jobs.get(), delays.uniform(0, 0.004)))
-                except asyncio.TimeoutError:  # noqa: UP041 (another class in Python 3.10)
+                except TimeoutError:
                     seen.append(await jobs.get(timeout=0))
         return list(map(int, seen))
 

@@ -8,13 +8,13 @@ import weakref
 from _thread import get_ident, start_new_thread  # the originals, even after a later monkey patch
 from collections.abc import Callable, Generator, Iterator
 from contextlib import suppress
-from typing import Any, TypeAlias
+from typing import Any
 
 from ._durations import FOREVER, Deadline, milliseconds
 from ._native import Pointer, error_of, ffi, invoke, keeping, lib, owned, process_id, to_bytes
 from .errors import Code, Error
 
-Rows: TypeAlias = Iterator[tuple[int, ...]]  # see native/rows.h
+type Rows = Iterator[tuple[int, ...]]  # see native/rows.h
 
 STOP_TIMEOUT = 3  # seconds; a stopped call ends within 2 s, unless the interruption kept it from starting
 _ROW = struct.Struct("=7q")
@@ -37,7 +37,7 @@ class Call:
     def __init__(self) -> None:
         self.state = ffi.gc(lib.conclave_call_new(), lib.conclave_call_free)
 
-    def start(self, function: Any, *arguments: Any) -> "Call":
+    def start(self, function: Any, *arguments: Any) -> Call:
         """Calls a function of conclave_c/nonblocking.h. The last argument is its timeout or its options."""
         if isinstance(arguments[-1], int):
             arguments += (self.state.stop,)
@@ -58,7 +58,7 @@ class Call:
     def failed(self) -> bool:
         return self.done and bool(self.state.error.code)
 
-    def check(self) -> "Call":
+    def check(self) -> Call:
         if self.state.error.code:
             raise error_of(self.state.error)
         return self
@@ -92,7 +92,7 @@ def on_thread(work: Callable[[], object]) -> Call | None:
 
     try:
         start_new_thread(run, ())  # KeyboardInterrupt can corrupt a threading.Thread
-    except RuntimeError:  # the process is out of threads, or Python 3.12 is exiting
+    except RuntimeError:  # the process is out of threads, or Python is exiting
         return None
     return call
 
@@ -106,7 +106,7 @@ class Wait:
         self.call, self.timeout = call, timeout
         self._interruption: BaseException | None = None
 
-    def __await__(self) -> Generator["Wait", None, bool]:
+    def __await__(self) -> Generator[Wait, None, bool]:
         try:
             yield self
             if self._interruption is not None:
@@ -126,7 +126,7 @@ class Wait:
         except BaseException as error:  # noqa: BLE001 (__await__ raises it)
             self._interruption = error
 
-    async def suspend(self, mailbox: "Mailbox") -> None:
+    async def suspend(self, mailbox: Mailbox) -> None:
         """Waits in the running event loop. The tasks that wait for one call continue in the order of arrival."""
         loop = mailbox.loop
         future, call_id = loop.create_future(), self.call.state.id
@@ -154,7 +154,7 @@ async def despite_cancellation(call: Call, timeout: float | None) -> bool:
     return call.done
 
 
-def _wake(future: "asyncio.Future[None]") -> None:
+def _wake(future: asyncio.Future[None]) -> None:
     if not future.done():
         future.set_result(None)
 
@@ -174,7 +174,7 @@ class Mailbox:
         _mailboxes[process_id[0], id(loop)] = self
 
     @staticmethod
-    def of_running_loop() -> "Mailbox":
+    def of_running_loop() -> Mailbox:
         loop = asyncio.get_running_loop()
         return _mailboxes.get((process_id[0], id(loop))) or Mailbox(loop)
 
@@ -191,4 +191,4 @@ class Mailbox:
                 _wake(future)
 
 
-_mailboxes: "weakref.WeakValueDictionary[tuple[int, int], Mailbox]" = weakref.WeakValueDictionary()
+_mailboxes: weakref.WeakValueDictionary[tuple[int, int], Mailbox] = weakref.WeakValueDictionary()

@@ -2,7 +2,7 @@
 import functools
 from _thread import allocate_lock
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
-from typing import Any, ClassVar, Generic, ParamSpec, TypeVar
+from typing import Any, ClassVar, Self
 
 from ._calls import Call, Wait
 from ._durations import Deadline, milliseconds, wait_limit
@@ -13,11 +13,6 @@ from ._resource import AsyncResource, Resource
 from .connection import Connection
 from .errors import Closed, Code, Error, LockHeld, LockLost, Outcome
 from .transactions import Compare, Operation, TxnResult, submit
-
-P = ParamSpec("P")
-T = TypeVar("T")
-H = TypeVar("H", bound="Hold")
-A = TypeVar("A", bound="AsyncHold[Any]")
 
 
 class _Anchor(Resource):
@@ -79,7 +74,7 @@ class Hold(Resource, Delivered):
         """Releases it, and raises LockLost if it was lost before. In an outage, it continues in the background."""
         self.__exit__(None)
 
-    def __enter__(self: H) -> H:  # noqa: PYI019 (typing.Self needs Python 3.11)
+    def __enter__(self) -> Self:
         self._managed = Caller().module != "contextlib"  # ExitStack.pop_all() drops a block that goes on
         if self._entry.acquire(blocking=False) and not self._ended:
             return super().__enter__()
@@ -136,8 +131,8 @@ class Hold(Resource, Delivered):
             over.notify()
 
 
-async def acquire(client: Connection, kind: type[H], name: object, recipe: str, arguments: tuple[object, ...],
-                  timeout: float | None) -> H:
+async def acquire[H: Hold](client: Connection, kind: type[H], name: object, recipe: str, arguments: tuple[object, ...],
+                           timeout: float | None) -> H:
     """`recipe` is the name of the C function, with {} where its variant that does not wait has `try_`."""
     waits = timeout != 0
     deadline = Deadline(wait_limit(timeout)) if waits else client._deadline(None)
@@ -150,7 +145,7 @@ async def acquire(client: Connection, kind: type[H], name: object, recipe: str, 
     return kind(call.handle(), client, name)
 
 
-class AsyncHold(AsyncResource[H]):
+class AsyncHold[H: Hold](AsyncResource[H]):
     """A Hold for `async with`."""
 
     token: int  #: the fencing token
@@ -169,7 +164,7 @@ class AsyncHold(AsyncResource[H]):
     commit = awaitable(Hold.commit)
 
 
-class Acquisition(Generic[A]):
+class Acquisition[A: AsyncHold[Any]]:
     """Acquires a hold for one `async with` block or, as a decorator, for each call of a coroutine function."""
 
     def __init__(self, name: str, acquire: Callable[[], Awaitable[A]]) -> None:
@@ -186,7 +181,7 @@ class Acquisition(Generic[A]):
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
         await self._held.__aexit__(kind)
 
-    def __call__(self, function: Callable[P, Awaitable[T]]) -> Callable[P, Coroutine[Any, Any, T]]:
+    def __call__[**P, T](self, function: Callable[P, Awaitable[T]]) -> Callable[P, Coroutine[Any, Any, T]]:
         @functools.wraps(function)
         async def holding(*args: P.args, **kwargs: P.kwargs) -> T:
             async with Acquisition(self._name, self._acquire):

@@ -7,15 +7,13 @@ import weakref
 from collections.abc import Callable
 from contextlib import suppress
 from types import FrameType, MethodType
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from ._durations import wait_limit
 from ._hold import acquire
 from .connection import Connection
 from .errors import DeadlineExceeded, LockHeld
 from .locks import Lock, MultiLock
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 _last_lookup = threading.local()
 
@@ -42,14 +40,14 @@ class Statement:
         return any(frame is self.frame for frame, _ in traceback.walk_stack(sys._getframe(1)))
 
     @staticmethod
-    def entering() -> "Statement | None":
+    def entering() -> Statement | None:
         """For __enter__. Returns None if the program has called that method itself."""
         reference = vars(_last_lookup).pop("statement", None)
         statement: Statement | None = reference and reference()
         return statement if statement and statement.frame is _outside_exit_stack(sys._getframe(2)) else None
 
 
-def per_statement(method: F) -> F:
+def per_statement[F: Callable[..., Any]](method: F) -> F:
     """For __exit__, which Python looks up just before it calls __enter__. Each lookup binds a new Statement."""
     class Descriptor:
         def __get__(self, instance: object, kind: object = None) -> object:

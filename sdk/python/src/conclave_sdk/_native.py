@@ -3,7 +3,7 @@ import functools
 import os
 from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 from ._ffi import ffi as ffi  # noqa: PLC0414 (mypy requires this form for a re-export)
 from .errors import Code, DeadlineExceeded, Error, Outcome
@@ -11,9 +11,9 @@ from .errors import Code, DeadlineExceeded, Error, Outcome
 lib = ffi.dlopen(str(Path(__file__).with_name("libconclave_python.so")))
 process_id = lib.conclave_process_id()  # process_id[0] is os.getpid(), without a system call
 
-Pointer: TypeAlias = Any
-Data: TypeAlias = str | bytes
-File: TypeAlias = str | os.PathLike[str]
+type Pointer = Any
+Data = str | bytes
+File = str | os.PathLike[str]
 
 
 def encode(value: Data, name: str) -> bytes:

@@ -8,14 +8,11 @@ import inspect
 import traceback
 from collections.abc import Callable, Coroutine, Generator
 from contextlib import suppress
-from typing import Any, Concatenate, NoReturn, ParamSpec, TypeAlias, TypeVar
+from typing import Any, Concatenate, NoReturn
 
 from ._calls import Mailbox, Wait
 
-P = ParamSpec("P")
-T = TypeVar("T")
-F = TypeVar("F", bound=Callable[..., Any])
-Steps: TypeAlias = Coroutine[Any, Any, T]
+type Steps[T] = Coroutine[Any, Any, T]
 
 
 class Delivered:
@@ -29,11 +26,11 @@ def _mark(result: list[Any], delivered: bool) -> None:
         result[0]._delivered = delivered
 
 
-def _waits(operation: Callable[..., Steps[T]], args: Any, kwargs: Any, result: list[T]) -> Generator[Wait, None, None]:
+def _waits[T](operation: Callable[..., Steps[T]], args: Any, kwargs: Any, result: list[T]) -> Generator[Wait]:
     result.append((yield from operation(*args, **kwargs).__await__()))
 
 
-def _abandon(waits: Generator[Wait, None, None], result: list[T], error: BaseException) -> None:
+def _abandon[T](waits: Generator[Wait], result: list[T], error: BaseException) -> None:
     """Drops all references to an operation's calls and handles, which would keep locks and records alive."""
     waits.close()
     _mark(result, delivered=False)
@@ -42,10 +39,9 @@ def _abandon(waits: Generator[Wait, None, None], result: list[T], error: BaseExc
         if frame.f_globals.get("__name__", "").startswith("conclave_sdk."):
             with suppress(RuntimeError):  # it is still running
                 frame.clear()
-                len(frame.f_locals)  # updates the copy that a debugger makes before Python 3.13
 
 
-def run(operation: Callable[P, Steps[T]], /, *args: P.args, **kwargs: P.kwargs) -> T:
+def run[**P, T](operation: Callable[P, Steps[T]], /, *args: P.args, **kwargs: P.kwargs) -> T:
     result: list[T] = []
     waits = _waits(operation, args, kwargs, result)
     try:
@@ -58,7 +54,7 @@ def run(operation: Callable[P, Steps[T]], /, *args: P.args, **kwargs: P.kwargs) 
         raise
 
 
-async def run_async(operation: Callable[P, Steps[T]], /, *args: P.args, **kwargs: P.kwargs) -> T:
+async def run_async[**P, T](operation: Callable[P, Steps[T]], /, *args: P.args, **kwargs: P.kwargs) -> T:
     result: list[T] = []
     waits = _waits(operation, args, kwargs, result)
     mailbox = Mailbox.of_running_loop()  # can fail, so before anything is sent
@@ -72,7 +68,7 @@ async def run_async(operation: Callable[P, Steps[T]], /, *args: P.args, **kwargs
         raise
 
 
-class Pending(Coroutine[Any, Any, T]):
+class Pending[T](Coroutine[Any, Any, T]):
     """A coroutine without a truth value, so that `if mutex.acquire():` without `await` cannot pass for success."""
 
     def __init__(self, coroutine: Steps[T]) -> None:
@@ -97,7 +93,7 @@ class Pending(Coroutine[Any, Any, T]):
         return await self._coroutine  # unlike its __await__(), this refuses a second waiter
 
 
-def described_as(original: Callable[..., Any], method: F, returns: object = None) -> F:
+def described_as[F: Callable[..., Any]](original: Callable[..., Any], method: F, returns: object = None) -> F:
     """Like functools.wraps, but tools cannot unwrap the method and mistake it for the other kind of function."""
     signature = inspect.signature(original)
     del functools.update_wrapper(method, original).__wrapped__
@@ -108,7 +104,7 @@ def described_as(original: Callable[..., Any], method: F, returns: object = None
     return method
 
 
-def blocking(operation: Callable[P, Steps[T]]) -> Callable[P, T]:
+def blocking[**P, T](operation: Callable[P, Steps[T]]) -> Callable[P, T]:
     def method(*args: P.args, **kwargs: P.kwargs) -> T:
         return run(operation, *args, **kwargs)
 
@@ -116,13 +112,13 @@ def blocking(operation: Callable[P, Steps[T]]) -> Callable[P, T]:
     return described_as(operation, method)
 
 
-def operation_of(method: Callable[P, T]) -> Callable[P, Steps[T]]:
+def operation_of[**P, T](method: Callable[P, T]) -> Callable[P, Steps[T]]:
     """The inverse of `blocking`."""
     operation: Callable[P, Steps[T]] = vars(method)["operation"]
     return operation
 
 
-def awaitable(original: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], Steps[T]]:
+def awaitable[**P, T](original: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], Steps[T]]:
     """The asyncio form of a `blocking` method, for a class that has the blocking object in `_inner`."""
     operation = operation_of(original)
 

@@ -1,6 +1,5 @@
 """Runs the C SDK's callbacks on Python threads. native/relay.h has the requests."""
 import asyncio
-import concurrent.futures
 import inspect
 import logging
 import os
@@ -47,7 +46,7 @@ def callback_of(function: Any, name: str, awaits: bool, timeout: float | None = 
             while not future.done():
                 if loop.is_closed():
                     raise RuntimeError(f"the event loop that runs {name} is closed")
-                with suppress(concurrent.futures.TimeoutError):
+                with suppress(TimeoutError):
                     future.exception(timeout=1)
             return future.result()
         future.add_done_callback(lambda done: notify(name, type(done).result, done, secret))  # waiting would deadlock

@@ -2,19 +2,15 @@
 import weakref
 from collections.abc import Callable
 from types import GenericAlias
-from typing import Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar
+from typing import Any, Concatenate, NoReturn, Self
 
 from ._calls import Call, Wait
 from ._native import Pointer, error_of, process_id
 from ._operations import Pending, described_as, operation_of, run, run_async
 from .errors import Closed, Code, Error, Outcome
 
-P = ParamSpec("P")
-R = TypeVar("R", bound="Resource")
-A = TypeVar("A", bound="AsyncResource[Any]")
-
 # Objects that work in the background stay open even if the program drops its references to them.
-_kept: set["Resource"] = set()
+_kept: set[Resource] = set()
 
 
 class Resource:
@@ -23,7 +19,7 @@ class Resource:
     _pointer: Pointer = None
     _name: object = None  # for repr()
 
-    def __init__(self, pointer: Pointer, parent: "Resource | None", name: object, *, keep: bool = False) -> None:
+    def __init__(self, pointer: Pointer, parent: Resource | None, name: object, *, keep: bool = False) -> None:
         self._pid, self._parent, self._name = process_id[0], parent, name
         self._pointer = pointer
         if keep:
@@ -40,7 +36,7 @@ class Resource:
         """Does nothing if the object is closed already, or was inherited through fork()."""
         self.__exit__(None)
 
-    def __enter__(self: R) -> R:  # noqa: PYI019 (typing.Self needs Python 3.11)
+    def __enter__(self) -> Self:
         self._use()
         return self
 
@@ -110,7 +106,7 @@ class Resource:
                 child._release()
 
 
-class AsyncResource(Generic[R]):
+class AsyncResource[R: Resource]:
     """The asyncio form of a Resource."""
 
     def __init__(self, inner: R) -> None:
@@ -120,7 +116,7 @@ class AsyncResource(Generic[R]):
         """Ends it, as leaving its `async with` block does."""
         await self.__aexit__(None)
 
-    async def __aenter__(self: A) -> A:  # noqa: PYI019 (typing.Self needs Python 3.11)
+    async def __aenter__(self) -> Self:
         self._inner.__enter__()
         return self
 
@@ -131,7 +127,7 @@ class AsyncResource(Generic[R]):
         return f"<Async{repr(self._inner)[1:]}"
 
 
-class Opening(Pending[A]):
+class Opening[A: AsyncResource[Any]](Pending[A]):
     """A coroutine that opens an object. `await` returns the object, and `async with` also closes it."""
 
     async def __aenter__(self) -> A:
@@ -142,7 +138,8 @@ class Opening(Pending[A]):
         await self._opened.__aexit__(kind)
 
 
-def opening(original: Callable[Concatenate[Any, P], R], kind: Callable[[R], A]) -> Callable[Concatenate[Any, P], Opening[A]]:
+def opening[**P, R: Resource, A: AsyncResource[Any]](
+        original: Callable[Concatenate[Any, P], R], kind: Callable[[R], A]) -> Callable[Concatenate[Any, P], Opening[A]]:
     """Like `awaitable`, for a method that returns a Resource."""
     async def opened(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> A:
         return kind(await run_async(operation_of(original), self._inner, *args, **kwargs))

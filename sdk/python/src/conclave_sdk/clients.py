@@ -1,6 +1,5 @@
 """The two entry points, which collect the calls of the other modules."""
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping
-from typing import TypeVar
 
 from . import configuration, discovery, elections, kv, leases, locks, mutexes, queues, registration, watches
 from ._keys import KeyValues
@@ -10,8 +9,6 @@ from ._resource import AsyncResource, Opening, opening
 from .configuration import AsyncConfig
 from .connection import Connection
 from .mutexes import AsyncMutex, ReadWriteLock
-
-T = TypeVar("T")
 
 
 class Client(Connection):
@@ -72,12 +69,12 @@ class AsyncClient(AsyncResource[Client]):
     discover = opening(discovery.discover, discovery.AsyncDiscovery)
     close = awaitable(Connection.close)
 
-    def config(self, prefix: str, *, parse: Callable[[dict[str, str]], T],
-               on_change: Callable[[T], object] | None = None,
-               on_rejected: Callable[[BaseException], object] | None = None, cache_file: File | None = None,
-               adoption: bool = True, id: str | None = None, labels: Mapping[str, str] | None = None,
-               allow_empty: bool = False, report_messages: bool = False, timeout: float | None = None,
-               inherits: Iterable[str] | None = None, identity_file: File | None = None) -> Opening[AsyncConfig[T]]:
+    def config[T](self, prefix: str, *, parse: Callable[[dict[str, str]], T],
+                  on_change: Callable[[T], object] | None = None,
+                  on_rejected: Callable[[BaseException], object] | None = None, cache_file: File | None = None,
+                  adoption: bool = True, id: str | None = None, labels: Mapping[str, str] | None = None,
+                  allow_empty: bool = False, report_messages: bool = False, timeout: float | None = None,
+                  inherits: Iterable[str] | None = None, identity_file: File | None = None) -> Opening[AsyncConfig[T]]:
         """Like Client.config."""
         async def opened() -> AsyncConfig[T]:  # `opening` would lose the type of the value
             return AsyncConfig(await run_async(

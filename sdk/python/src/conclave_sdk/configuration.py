@@ -3,7 +3,7 @@ import signal
 import traceback
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ._calls import Call, Wait, on_thread
 from ._durations import milliseconds, seconds
@@ -14,8 +14,6 @@ from ._reports import type_and_place
 from ._resource import AsyncResource, Resource
 from .connection import Connection
 from .errors import Code, Error, Outcome
-
-T = TypeVar("T")
 
 _CLOSE_TIMEOUT = 1  # seconds that closing waits for a running callback
 
@@ -47,7 +45,7 @@ def _signal_handlers() -> set[object]:
 
 
 @dataclass
-class _Parser(Generic[T]):
+class _Parser[T]:
     """Handles the relay's requests. The C SDK makes every set active that this accepts."""
 
     parse: Callable[[dict[str, str]], T]
@@ -93,7 +91,7 @@ class _Parser(Generic[T]):
         return None
 
 
-class _Opener(Generic[T]):
+class _Opener[T]:
     """Opens a Config on the thread that will run its callbacks. Until then, the caller runs them.
 
     The caller may hold a lock that `parse` needs, such as that of the module that it is importing.
@@ -105,7 +103,7 @@ class _Opener(Generic[T]):
         self._result: Pointer = None  # a handle or an Error
         self._missed: Call | None = None  # a change that was accepted before the thread took over
 
-    async def open(self, prefix: str, settings: Pointer) -> "Config[T]":
+    async def open(self, prefix: str, settings: Pointer) -> Config[T]:
         settings.stop = self._stop
         try:
             self._relay.start("config", self._run, settings)
@@ -149,7 +147,7 @@ class _Opener(Generic[T]):
         self._relay.serve(self._parser)
 
 
-class Config(Resource, Generic[T]):
+class Config[T](Resource):
     """Follows the keys below a prefix until it or its client is closed."""
 
     def __init__(self, pointer: Pointer, client: Connection, prefix: str, relay: Relay, parser: _Parser[T]) -> None:
@@ -202,7 +200,7 @@ class Config(Resource, Generic[T]):
             self._relay.stop()
 
 
-class AsyncConfig(AsyncResource[Config[T]]):
+class AsyncConfig[T](AsyncResource[Config[T]]):
     """A Config for `async with`."""
 
     @property
@@ -222,13 +220,13 @@ class AsyncConfig(AsyncResource[Config[T]]):
 
 
 @blocking
-async def config(client: Connection, prefix: str, *, parse: Callable[[dict[str, str]], T],
-                 on_change: Callable[[T], object] | None = None,
-                 on_rejected: Callable[[BaseException], object] | None = None,
-                 cache_file: File | None = None, adoption: bool = True, id: str | None = None,
-                 labels: Mapping[str, str] | None = None, allow_empty: bool = False, report_messages: bool = False,
-                 timeout: float | None = None, inherits: Iterable[str] | None = None,
-                 identity_file: File | None = None) -> Config[T]:
+async def config[T](client: Connection, prefix: str, *, parse: Callable[[dict[str, str]], T],
+                    on_change: Callable[[T], object] | None = None,
+                    on_rejected: Callable[[BaseException], object] | None = None,
+                    cache_file: File | None = None, adoption: bool = True, id: str | None = None,
+                    labels: Mapping[str, str] | None = None, allow_empty: bool = False, report_messages: bool = False,
+                    timeout: float | None = None, inherits: Iterable[str] | None = None,
+                    identity_file: File | None = None) -> Config[T]:
     """Returns once `parse` has accepted a set, from the cluster or from `cache_file`.
 
     `parse` gets all values below the prefix, by the rest of their keys. An exception rejects them, keeps the last good

@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, Self
 
 from ._calls import Call, Wait, on_thread
 from ._durations import Deadline, milliseconds, ttl_of
@@ -19,12 +19,10 @@ from ._resource import Resource
 from ._session import Session
 from .errors import Error
 
-C = TypeVar("C", bound="Connection")
-
 _EXIT_TIMEOUT = 2  # seconds that the interpreter's exit waits for each client
 _CALLBACK_THREADS = 64  # the C SDK starts them only while callbacks are slow
-_connections: "weakref.WeakValueDictionary[int, Connection]" = weakref.WeakValueDictionary()
-_reopening: "dict[int, threading.RLock]" = {}  # by process
+_connections: weakref.WeakValueDictionary[int, Connection] = weakref.WeakValueDictionary()
+_reopening: dict[int, threading.RLock] = {}  # by process
 
 
 def _with_environment(**given: Any) -> dict[str, Any]:
@@ -111,7 +109,7 @@ class Connection(Resource):
         else:
             finish()
 
-    def __enter__(self: C) -> C:  # noqa: PYI019 (typing.Self needs Python 3.11)
+    def __enter__(self) -> Self:
         return super().__enter__() if self._saved is None else self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:

@@ -56,7 +56,7 @@ class Pick:
     An exception or a cancellation in the `with` block counts as a failure, unless the block has stated the outcome.
     """
 
-    def __init__(self, discovery: "Discovery", settings: Pointer) -> None:
+    def __init__(self, discovery: Discovery, settings: Pointer) -> None:
         self._discovery, self._settings = discovery, settings
         self._pointer: Pointer = None
         self._failed: bool | None = None

@@ -5,17 +5,12 @@ import inspect
 import threading
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
-from typing import Generic, ParamSpec, TypeVar
 
 from ._holders import Holders, Statement, per_statement
 from ._native import c_array, c_str
 from ._operations import Pending, Steps, run, run_async
 from .connection import Connection
 from .locks import AsyncLock, Lock
-
-P = ParamSpec("P")
-T = TypeVar("T")
-M = TypeVar("M", "Mutex", "AsyncMutex")
 
 _RUNS_LATER = ("a Mutex cannot decorate a coroutine or generator function, which runs after the call has returned; use "
                "AsyncClient.mutex, or a `with` block inside it")
@@ -63,7 +58,7 @@ class Mutex:
     def __exit__(self, kind: type[BaseException] | None, *_: object, statement: Statement | None = None) -> None:
         self._holders.pop(threading.current_thread(), statement).__exit__(kind)
 
-    def __call__(self, function: Callable[P, T]) -> Callable[P, T]:
+    def __call__[**P, T](self, function: Callable[P, T]) -> Callable[P, T]:
         body = inspect.unwrap(function)
         if inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(body) or inspect.isasyncgenfunction(body):
             raise TypeError(_RUNS_LATER)
@@ -114,7 +109,7 @@ class AsyncMutex:
     async def __aexit__(self, kind: type[BaseException] | None, *_: object, statement: Statement | None = None) -> None:
         await AsyncLock(self._holders.pop(asyncio.current_task(), statement)).__aexit__(kind)
 
-    def __call__(self, function: Callable[P, Awaitable[T]]) -> Callable[P, Steps[T]]:
+    def __call__[**P, T](self, function: Callable[P, Awaitable[T]]) -> Callable[P, Steps[T]]:
         if not any(map(inspect.iscoroutinefunction, (function, inspect.unwrap(function)))):
             raise TypeError("an AsyncMutex can only decorate a coroutine function")
 
@@ -130,7 +125,7 @@ class AsyncMutex:
 
 
 @dataclass(frozen=True)
-class ReadWriteLock(Generic[M]):
+class ReadWriteLock[M: (Mutex, AsyncMutex)]:
     """A lock for many readers or one writer, in arrival order. A reader cannot upgrade to a writer."""
 
     read: M  #: shared with other readers

@@ -13,7 +13,7 @@ from .errors import Code, DeadlineExceeded, Error, Outcome, QueueEmpty
 class _Pop:
     """One call of `get`, which can be undone until its item has reached the caller."""
 
-    def __init__(self, queue: "WorkQueue", timeout: float | None) -> None:
+    def __init__(self, queue: WorkQueue, timeout: float | None) -> None:
         self._queue, self._client, self._call = queue, queue._client, Call()
         self._waits, self._timeout_ms = timeout != 0, milliseconds(wait_limit(timeout) or None)
         self._may_have_item = False

@@ -1,7 +1,7 @@
 """Transactions."""
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from ._durations import Deadline, milliseconds, ttl_of
 from ._keys import KeyValue, key_values
@@ -22,7 +22,7 @@ class Compare:
     operand: Data | int
 
     @staticmethod
-    def missing(key: Data) -> "Compare":
+    def missing(key: Data) -> Compare:
         """A condition that holds if the key does not exist."""
         return Compare(key, "create_revision", "==", 0)
 
@@ -53,7 +53,7 @@ class Get:
     prefix: bool = False
 
 
-Operation: TypeAlias = Put | Delete | Get
+Operation = Put | Delete | Get  # isinstance() would reject a `type` alias
 
 
 @dataclass(frozen=True)

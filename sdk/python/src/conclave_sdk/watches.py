@@ -76,7 +76,7 @@ class Watch(Resource):
                     self._fetched, self._reading = deque(_events(call, self._relist)), Call()
             self._check(call)
 
-    def __iter__(self) -> "Watch":
+    def __iter__(self) -> Watch:
         self._use()
         return self
 
@@ -88,7 +88,7 @@ class Watch(Resource):
                 raise StopIteration from None
             raise
 
-    def __aiter__(self) -> "Watch":
+    def __aiter__(self) -> Watch:
         return iter(self)
 
     async def __anext__(self) -> Event:
@@ -123,7 +123,7 @@ class AsyncWatch(AsyncResource[Watch]):
 
     next = awaitable(Watch.next)
 
-    def __aiter__(self) -> "AsyncWatch":
+    def __aiter__(self) -> AsyncWatch:
         self._inner._use()
         return self
 
