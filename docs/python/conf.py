@@ -48,14 +48,13 @@ def public_types(text: str | None) -> str | None:
     return text
 
 
-def public_signature(_app: Any, what: str, name: str, member: Any, _options: Any, parameters: str | None,
+def public_signature(_app: Any, what: str, _name: str, member: Any, _options: Any, parameters: str | None,
                      result: str | None) -> tuple[str | None, str | None]:
     """Hides the constructors that only the SDK calls, and the private types."""
     clients = conclave_sdk.Client, conclave_sdk.AsyncClient
     if what in ("class", "exception") and member not in clients and not dataclasses.is_dataclass(member):
         return "", None
-    returns_self = name.endswith("enter__") and re.search(r"\b[A-Z]$", result or "")
-    return public_types(parameters), "Self" if returns_self else public_types(result)
+    return public_types(parameters), public_types(result)
 
 
 def setup(app: Any) -> None:
