@@ -2,7 +2,7 @@
 add_library(conclave_python MODULE call.cc relay.cc results.cc $<TARGET_OBJECTS:conclave_c_objects>)
 conclave_sdk_target(conclave_python)
 target_include_directories(conclave_python PRIVATE ../../c/include ../../cpp/src)
-target_compile_features(conclave_python PRIVATE cxx_std_20)
+target_compile_features(conclave_python PRIVATE cxx_std_23)
 target_link_libraries(conclave_python PRIVATE conclave_sdk)
 conclave_c_formats(conclave_python)
 set(map ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
