@@ -9,7 +9,7 @@ if [ "${1:-}" = --consul ]; then
 fi
 mkdir -p "${1:?usage: peers.sh [--consul] DIRECTORY [ETCD_VERSION]}"
 directory=$(realpath "$1")
-version=${2:-v3.7.1}
+version=${2:-v3.7.5}
 etcd=go.etcd.io/etcd
 
 # `go install PACKAGE@VERSION` rejects etcd's modules because they have replace directives, so use a temporary module.

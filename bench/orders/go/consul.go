@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
-	consul "github.com/hashicorp/consul/api"
+	consul "github.com/hashicorp/consul/api/v2"
 )
 
 type consulClient struct{ *consul.Client }

@@ -131,7 +131,7 @@ class Spring2025(ProgramTest):
 class Spring2026(Spring2025):
     """This release has another Consul client."""
 
-    versions = ("4.2.0", "2026.0.0")
+    versions = ("4.2.1", "2026.0.1")
 
 
 if __name__ == "__main__":

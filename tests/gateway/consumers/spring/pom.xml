@@ -9,6 +9,9 @@
     <artifactId>spring-boot-starter-parent</artifactId>
     <version>${boot.version}</version>
   </parent>
+  <properties>
+    <java.version>25</java.version>
+  </properties>
   <dependencyManagement>
     <dependencies>
       <dependency>
