@@ -1,9 +1,18 @@
-cmake_minimum_required(VERSION 3.22...3.25)
+cmake_minimum_required(VERSION 4.4)
 project(conclave VERSION 0.6.0 LANGUAGES CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+set(minimum_GNU 16)
+set(minimum_Clang 22)
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS "${minimum_${CMAKE_CXX_COMPILER_ID}}")
+  message(FATAL_ERROR "Conclave needs GCC ${minimum_GNU} or Clang ${minimum_Clang}, but ${CMAKE_CXX_COMPILER} is version "
+                      "${CMAKE_CXX_COMPILER_VERSION}. Set CXX to a newer compiler and configure a new build directory.")
+endif()
+
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 
 # As a subproject (FetchContent, add_subdirectory), Conclave declares only the SDK and changes no setting of its parent.
@@ -21,9 +30,6 @@ if(CONCLAVE_SDK_ONLY)
   return()
 endif()
 
-if(CMAKE_VERSION VERSION_LESS 3.25)
-  message(FATAL_ERROR "The server needs CMake 3.25 or later. To build only the SDK, pass -DCONCLAVE_SDK_ONLY=ON.")
-endif()
 enable_language(C)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
@@ -58,7 +64,7 @@ include(cmake/conclave.cmake)
 include(cmake/tests.cmake)
 enable_testing()
 if(NOT CONCLAVE_SERVER_ONLY AND NOT CONCLAVE_PRODUCTS_ONLY)
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)  # once, because each search runs the interpreter
+  find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)  # once, because each search runs the interpreter
 endif()
 
 add_subdirectory(base)

@@ -2,9 +2,7 @@
 
 #include <array>
 
-// Before version 16, Clang declares the intrinsics only in files that require the instruction.
-#if defined(__AARCH64EL__) && (!defined(__clang__) || __clang_major__ >= 16)
-#define CONCLAVE_ARM_CRC
+#if defined(__AARCH64EL__)
 #include <arm_acle.h>
 #include <sys/auxv.h>
 #endif
@@ -35,7 +33,7 @@ uint32_t by_table(const uint8_t* data, size_t size, uint32_t crc) {
 bool has_instruction() { return __builtin_cpu_supports("sse4.2") != 0; }
 CONCLAVE_CRC_TARGET uint64_t crc_of_word(uint64_t crc, uint64_t word) { return __builtin_ia32_crc32di(crc, word); }
 CONCLAVE_CRC_TARGET uint32_t crc_of_byte(uint32_t crc, uint8_t byte) { return __builtin_ia32_crc32qi(crc, byte); }
-#elif defined(CONCLAVE_ARM_CRC)
+#elif defined(__AARCH64EL__)
 // The instruction is optional in ARMv8.0.
 #define CONCLAVE_CRC_TARGET __attribute__((target("+crc")))
 

@@ -12,14 +12,13 @@ find_package(Protobuf CONFIG QUIET)
 if(NOT Protobuf_FOUND)
   find_package(Protobuf REQUIRED)
 endif()
+find_package(absl REQUIRED)
+# Debian's Abseil includes <ciso646>, which libstdc++ deprecates with #warning.
+target_compile_options(absl::config INTERFACE -Wno-cpp)
 
 add_library(conclave_options INTERFACE)
 target_compile_options(conclave_options INTERFACE -Wall -Wextra -Wpedantic)
 target_include_directories(conclave_options INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/server)
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-  # GCC 12 sees an overlapping memcpy in every "text" + std::string (gcc.gnu.org/PR105651); GCC 13 does not.
-  target_compile_options(conclave_options INTERFACE $<$<COMPILE_LANGUAGE:CXX>:-Wno-restrict>)
-endif()
 if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # It takes an unnamed namespace of a source for one of a header when another file includes that source (.ci/run).
   add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
@@ -64,10 +63,6 @@ if(CONCLAVE_PRECOMPILED AND CMAKE_CXX_COMPILER_ID MATCHES Clang)
   add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>")  # for ccache
   # CMake would also name the header's source, by an absolute path that ccache hashes as it is.
   set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
-elseif(CONCLAVE_PRECOMPILED)
-  # The same bug of GCC 12 in std::string's moves, which it only leaves unsaid when it reads the headers afresh.
-  add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-array-bounds> $<$<COMPILE_LANGUAGE:CXX>:-Wno-stringop-overflow>
-                      $<$<COMPILE_LANGUAGE:CXX>:-Wno-stringop-overread>)
 endif()
 
 # conclave_precompile(TARGET lib|test|client): TARGET reads the set that fits its folder; the first of a kind makes it.

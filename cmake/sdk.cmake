@@ -33,9 +33,7 @@ function(conclave_sdk_target target)
     # A parent project's warning flags, and its -Werror, also reach its subdirectories.
     target_compile_options(${target} PRIVATE -w)
   else()
-    # GCC 12 reports -Wrestrict for std::string concatenation (gcc.gnu.org/PR105651).
-    target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>
-                                             $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
+    target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
   endif()
 endfunction()
 

@@ -36,7 +36,6 @@ else()
   add_custom_command(OUTPUT ${embedded} COMMAND ${CMAKE_COMMAND} -DOUTPUT=${embedded} -P ${embed} DEPENDS ${embed} VERBATIM)
 endif()
 
-find_package(absl REQUIRED)
 find_package(nlohmann_json 3.10 REQUIRED)
 find_package(OpenSSL REQUIRED)
 

@@ -1,5 +1,4 @@
 # The HTTP, TCP and gRPC health probes that `conclavectl service register` and the gateway share.
-find_package(absl REQUIRED)
 find_package(CURL REQUIRED)
 find_package(OpenSSL REQUIRED)
 

@@ -17,7 +17,7 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from tidy_cache import TidyCache
+from tidy_cache import CLANG_TIDY, TidyCache
 
 BATCH_FILES = 24
 # These compile only after a header that the application chooses, so they are checked through the files that include them.
@@ -63,7 +63,7 @@ class Tidy:
     def run(self, file: Path, *options: str) -> str:
         """Returns the findings, or an empty string."""
         reported = json.dumps([{"name": os.path.relpath(name)} for name in (*self.files, file)])
-        done = subprocess.run(["clang-tidy", "--quiet", "--warnings-as-errors=*", "--header-filter=.*", *self.options,
+        done = subprocess.run([CLANG_TIDY, "--quiet", "--warnings-as-errors=*", "--header-filter=.*", *self.options,
                                f"--line-filter={reported}", file, *options], capture_output=True, text=True, check=False)
         return f"{done.stdout}{done.stderr}{file}: clang-tidy failed\n" if done.returncode else ""
 

@@ -15,6 +15,7 @@ import tempfile
 import time
 from pathlib import Path
 
+CLANG_TIDY = "clang-tidy-22"
 UNUSED_SECONDS_MAX = 30 * 24 * 3600
 
 
@@ -26,7 +27,7 @@ def digest(file: Path) -> str:
 def included_files(scanner: Path, flags: dict[Path, list[str]]) -> dict[Path, list[str]]:
     """Lists each file and its headers. A file that cannot be preprocessed is left out, so clang-tidy reports the error."""
     commands = [{"directory": str(Path.cwd()), "file": str(file),
-                 "arguments": [str(scanner.with_name("clang")), "-xc++" if "-std=c++20" in words else "-xnone",
+                 "arguments": [str(scanner.with_name("clang")), "-xc++" if "-std=c++23" in words else "-xnone",
                                "-D__clang_analyzer__", *words, "-c", str(file)]} for file, words in flags.items()]
     with tempfile.NamedTemporaryFile("w") as database:
         print(json.dumps(commands), file=database, flush=True)
@@ -51,7 +52,7 @@ class TidyCache:
             settings = [digest(path) for parent in file.parents if (path := parent / ".clang-tidy").exists()]
             return f"{file} {digest(file)} {settings} {file in reported}"
 
-        program = Path(shutil.which("clang-tidy") or "clang-tidy").resolve()
+        program = Path(shutil.which(CLANG_TIDY) or CLANG_TIDY).resolve()
         tools = [digest(file) for file in (program, *sorted(Path(__file__).parent.glob("tidy*.py")))]
         self.started = time.time()
         self.inputs = included_files(program.with_name("clang-scan-deps"), flags)

@@ -1,5 +1,4 @@
 # Listening sockets, the HTTP server and host name lookups for the console, the gateway and the probes.
-find_package(absl REQUIRED)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.71)
 pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
 

@@ -18,7 +18,8 @@ add_custom_command(
 add_library(quotes_api STATIC quotes.pb.cc quotes.grpc.pb.cc)
 target_include_directories(quotes_api SYSTEM PUBLIC ${out})
 target_link_libraries(quotes_api PUBLIC PkgConfig::GRPC)
-target_compile_options(quotes_api PUBLIC -O0)  # saves build time
+# -O0 saves build time. Debian's Abseil includes <ciso646>, which libstdc++ deprecates with #warning.
+target_compile_options(quotes_api PUBLIC -O0 -Wno-cpp)
 
 foreach(side server client)
   add_executable(quote_${side} ${side}.cc)

@@ -6,8 +6,6 @@ if(NOT cpprestsdk_FOUND OR NOT SQLite3_FOUND)
   return()
 endif()
 add_executable(order_service main.cc order_api.cc order_store.cc)
-target_link_libraries(order_service PRIVATE conclave::sdk cpprestsdk::cpprest SQLite::SQLite3)
-# -O0 saves build time. GCC 12 reports false -Wrestrict warnings (bug 105651), and TSan does not model the
-# fences in Asio's headers.
-target_compile_options(order_service PRIVATE -Wall -Wextra -Wpedantic -O0
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict -Wno-tsan>)
+target_link_libraries(order_service PRIVATE conclave::sdk cpprestsdk::cpprest SQLite3::SQLite3)
+# -O0 saves build time. TSan does not model the fences in Asio's headers.
+target_compile_options(order_service PRIVATE -Wall -Wextra -Wpedantic -O0 $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)

@@ -48,13 +48,6 @@ conclave_sdk_sources(conclave_sdk config config)
 conclave_sdk_sources(conclave_sdk age age)
 target_link_libraries(conclave_sdk PUBLIC Threads::Threads
   PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> OpenSSL::SSL OpenSSL::Crypto)
-if(CMAKE_CXX_COMPILER_ID MATCHES Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 15)
-  # It cannot compile coroutines with this check of UBSan (LLVM issue 49689).
-  target_compile_options(conclave_sdk PRIVATE -fno-sanitize=function)
-  if(CONCLAVE_SANITIZE)
-    target_compile_options(conclave_sdk INTERFACE $<BUILD_INTERFACE:-fno-sanitize=function>)
-  endif()
-endif()
 if(CONCLAVE_TRANSPORT STREQUAL cpprestsdk)
   find_package(cpprestsdk REQUIRED)
   target_link_libraries(conclave_transport PRIVATE cpprestsdk::cpprest)

@@ -30,7 +30,7 @@ Result<BoltMeta> read_meta_at(File& file, uint64_t offset) {
   Bytes fields;
   TRY(read_exactly(file, offset + kPageHeaderBytes, kMetaBytes, fields));
   const auto magic = integer_at<uint32_t>(fields, 0);
-  if (magic == __builtin_bswap32(kBoltMagic)) {
+  if (magic == std::byteswap(kBoltMagic)) {
     return fail(Code::kFailedPrecondition, "etcd snapshots from big-endian machines are not supported");
   }
   if (magic != kBoltMagic || integer_at<uint64_t>(fields, kMetaHashedBytes) != meta_checksum(fields)) {
@@ -61,7 +61,7 @@ uint64_t meta_checksum(std::string_view fields) {
 Result<bool> is_bolt_file(File& file) {
   uint32_t magic = 0;
   TRY_ASSIGN(const size_t got, file.read(kPageHeaderBytes, std::as_writable_bytes(std::span(&magic, 1))));
-  return got == sizeof magic && (magic == kBoltMagic || magic == __builtin_bswap32(kBoltMagic));
+  return got == sizeof magic && (magic == kBoltMagic || magic == std::byteswap(kBoltMagic));
 }
 
 Result<BoltMeta> BoltMeta::read(File& file, uint64_t size) {

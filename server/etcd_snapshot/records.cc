@@ -3,6 +3,7 @@
 #include <google/protobuf/unknown_field_set.h>
 
 #include <algorithm>
+#include <bit>
 #include <map>
 #include <set>
 #include <utility>
@@ -20,7 +21,7 @@ namespace {
 constexpr size_t kRevisionBytes = 17;  // main, '_', sub; then 't' in the key of a tombstone
 
 uint64_t big_endian_at(std::string_view bytes, size_t offset) {
-  return __builtin_bswap64(load_integer<uint64_t>(as_bytes(bytes), offset));
+  return std::byteswap(load_integer<uint64_t>(as_bytes(bytes), offset));
 }
 
 std::string quoted_name(std::string_view name) {

@@ -1,6 +1,7 @@
 // Builds small etcd databases in memory, and checks what the converter makes of any file.
 #pragma once
 
+#include <bit>
 #include <map>
 #include <set>
 #include <string>
@@ -25,7 +26,7 @@ void overwrite(Bytes& file, size_t offset, Integer value) {
 
 inline Bytes big_endian(int64_t value) {
   Bytes bytes;
-  append_integer(bytes, __builtin_bswap64(static_cast<uint64_t>(value)));
+  append_integer(bytes, std::byteswap(static_cast<uint64_t>(value)));
   return bytes;
 }
 

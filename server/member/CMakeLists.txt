@@ -1,5 +1,4 @@
 find_package(OpenSSL REQUIRED)
-find_package(absl REQUIRED)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
 conclave_library(member SOURCES ${sources}

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <span>
@@ -21,7 +22,7 @@ inline uint64_t sort_digit_of(std::string_view bytes) {
   } else {
     for (size_t i = 0; i < bytes.size(); ++i) word |= uint64_t{static_cast<uint8_t>(bytes[i])} << (8 * i);
   }
-  return (__builtin_bswap64(word) & ~uint64_t{0xff}) | std::min(bytes.size(), sizeof word);
+  return (std::byteswap(word) & ~uint64_t{0xff}) | std::min(bytes.size(), sizeof word);
 }
 
 // Entry has key(). The keys are distinct.

@@ -1,7 +1,7 @@
 find_package(SQLite3 3.40 REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "_(test|fuzz|bench)\\.cc$")
-conclave_library(store SOURCES ${sources} DEPS base LIBS SQLite::SQLite3)
+conclave_library(store SOURCES ${sources} DEPS base LIBS SQLite3::SQLite3)
 conclave_test(store_test SOURCES store_test.cc checkpoint_test.cc frame_writer_test.cc vfs_test.cc wal_scan_test.cc DEPS store)
 conclave_test(store_fault_tests PER_FILE store_ SOURCES crash_test.cc damage_test.cc DEPS store LABELS cpu slow)
 conclave_test(store_threads_test SOURCES threads_test.cc DEPS store LABELS threads)

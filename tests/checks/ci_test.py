@@ -12,7 +12,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 PROJECT = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(miniature NONE)
 enable_testing()
 include(cmake/tests.cmake)
@@ -242,12 +242,12 @@ class CiTest(unittest.TestCase):
         self.assertNotIn("moved.sh", result.stdout)
 
     def test_lint_findings_in_batched_cpp_files(self):
-        if not shutil.which("clang-tidy"):  # .ci/run installs it
+        if not shutil.which("clang-tidy-22"):  # .ci/run installs it
             print("SKIPPED: ci_self_test: the lint case needs clang-tidy")
             return
         shutil.copy(ROOT / ".clang-tidy", self.root)
         (self.root / "src").mkdir()
-        self.write("CMakeLists.txt", "cmake_minimum_required(VERSION 3.25)\nproject(miniature CXX)\n"
+        self.write("CMakeLists.txt", "cmake_minimum_required(VERSION 4.4)\nproject(miniature CXX)\n"
                    "set(CMAKE_EXPORT_COMPILE_COMMANDS ON)\nadd_library(code src/a.cc src/b.cc)\n")
         clean = {"a.h": "#pragma once\nnamespace lib { int f(); }\n", "alone.h": "#pragma once\n",
                  "a.cc": '#include "a.h"\n', "b.cc": '#include "a.h"\nusing lib::f;\nint g() { return f(); }\n'}

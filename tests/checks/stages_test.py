@@ -10,7 +10,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-COMPILERS = "" if shutil.which("clang++") else "-DCMAKE_C_COMPILER=cc -DCMAKE_CXX_COMPILER=c++"  # .ci/run installs Clang
+COMPILERS = "" if shutil.which("clang++-22") else "-DCMAKE_C_COMPILER=cc -DCMAKE_CXX_COMPILER=c++"  # .ci/run installs Clang
 REPLACEMENTS = {
     "install-deps": "",
     "lint": "",

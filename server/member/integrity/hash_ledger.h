@@ -19,7 +19,6 @@ struct HashPoint {
   int64_t compacted = 0;  // rows: as in mvcc::KvHash
   bool of_rows() const { return index == 0; }
   std::string text() const;
-  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 flags the generated comparison with 0.
   friend auto operator<=>(const HashPoint&, const HashPoint&) = default;
 };
 
