@@ -18,12 +18,12 @@ add_test(NAME random_stops_self_test COMMAND ${python} ${here}/random_stops_test
 set_tests_properties(reference flag_reference ci_self_test ci_stages tests_registered random_stops_self_test
                      PROPERTIES TIMEOUT 300 LABELS checks)
 set_property(TEST reference ci_self_test ci_stages random_stops_self_test APPEND PROPERTY LABELS tooling)
+set_property(TEST reference APPEND PROPERTY LABELS network)
 
 add_test(NAME links COMMAND ${python} ${here}/links.py ${PROJECT_SOURCE_DIR})
 add_test(NAME links_self_test COMMAND ${python} ${here}/links_test.py)
 add_test(NAME bench_gateway COMMAND ${python} ${PROJECT_SOURCE_DIR}/bench/sizes/gateway_test.py)
-add_test(NAME coroutines COMMAND ${python} ${here}/coroutines_test.py)
-set_tests_properties(coroutines links links_self_test bench_gateway PROPERTIES TIMEOUT 60 LABELS checks)
+set_tests_properties(links links_self_test bench_gateway PROPERTIES TIMEOUT 60 LABELS checks)
 
 # Unity builds and precompiled headers hide missing includes.
 foreach(transport cpprestsdk beast)

@@ -11,9 +11,7 @@ conclave_compile_quickly(sdk_api_world)
 set(folder ${CMAKE_BINARY_DIR}/tests/sdk_api)
 function(sdk_api_program name)
   add_executable(sdk_api_${name} ${ARGN})
-  # GCC 12 sees its bug 105651 in any assignment of a literal.
-  target_compile_options(sdk_api_${name} PRIVATE -Wall -Wextra -Wpedantic
-    $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-restrict>)
+  target_compile_options(sdk_api_${name} PRIVATE -Wall -Wextra -Wpedantic)
   target_link_libraries(sdk_api_${name} PRIVATE sdk_api_world ${CMAKE_DL_LIBS})
   # The libraries find world.cc's connect() and getaddrinfo().
   set_target_properties(sdk_api_${name} PROPERTIES OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY ${folder}
@@ -45,8 +43,7 @@ add_test(NAME sdk_api_asio_choice COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRE
 set_tests_properties(sdk_api_asio_choice PROPERTIES LABELS checks TIMEOUT 120)
 
 add_test(NAME sdk_api_asio_options COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/asio_options_test.py
-                                           ${CMAKE_CXX_COMPILER} -std=c++20 -DBOOST_ASIO_HAS_CO_AWAIT=1
-                                           -DBOOST_ASIO_HAS_STD_INVOKE_RESULT=1 -I${PROJECT_SOURCE_DIR}/sdk/cpp/include)
+                                           ${CMAKE_CXX_COMPILER} -std=c++20 -I${PROJECT_SOURCE_DIR}/sdk/cpp/include)
 set_tests_properties(sdk_api_asio_options PROPERTIES LABELS checks TIMEOUT 300)
 
 # The pieces of the guide compile as they stand there; those of docs/use/sdk-c.md are in sdk/c/tests, the README's in tests/checks.

@@ -22,9 +22,6 @@
 //   their handlers without running them. An executor that has no execution context must outlive its calls.
 // - Arguments are copied. An object that cannot be copied, such as a Lock or Watch, must exist until the operation
 //   starts. With `use_awaitable` and `deferred`, that is when the operation is awaited or launched.
-//
-// With GCC 12, an operation that can be awaited does not compile if its options are a temporary, because that compiler
-// corrupts aggregates that are initialized inside a `co_await` expression. Pass a duration, or a variable.
 #pragma once
 
 #include <chrono>
@@ -70,22 +67,6 @@ using Kept = std::conditional_t<std::same_as<Value, std::string_view>, std::stri
                                 std::conditional_t<std::is_copy_constructible_v<Value>, Value,
                                                    std::reference_wrapper<std::remove_reference_t<Parameter>>>>;
 
-template <class T>
-concept Future = requires(T future) {
-  future.share();
-};
-
-// Whether temporary options are safe in an operation that returns `Returned`. GCC 12 copies the members of an aggregate
-// bitwise, and destroys them twice, if it is initialized inside a co_await expression (gcc.gnu.org/PR99576). Callbacks,
-// futures and stackful coroutines are not awaited.
-template <class Returned, class T>
-inline constexpr bool kAllowsTemporaryOptions =
-#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
-    std::is_void_v<Returned> || std::same_as<Returned, Result<T>> || Future<Returned>;
-#else
-    true;
-#endif
-
 // One function of nonblocking.h, with its ways of passing options. `T` is its result.
 template <class Signature, class OptionsParameter = const CallOptions&>
 class Form;
@@ -107,14 +88,8 @@ class Form<T(Object, Parameters...), OptionsParameter> {
   }
 
   template <class Token>
-  auto operator()(Object object, Parameters... arguments, Options&& options, Token&& token) const {
-    return with_temporary(object, std::move(arguments)..., options, std::forward<Token>(token));
-  }
-
-  template <class Token>
   requires kOptional auto operator()(Object object, Parameters... arguments, Token&& token) const {
-    const Options options{};
-    return (*this)(object, std::move(arguments)..., options, std::forward<Token>(token));
+    return (*this)(object, std::move(arguments)..., Options{}, std::forward<Token>(token));
   }
 
   template <class Rep, class Period, class Token>
@@ -134,22 +109,8 @@ class Form<T(Object, Parameters...), OptionsParameter> {
     return (*this)(object, std::move(arguments)..., options, std::forward<Token>(token));
   }
 
-  template <std::same_as<CallOptions> Call, class Token>
-  requires(kOptional && !std::same_as<Options, Call>) auto operator()(Object object, Parameters... arguments,
-                                                                      Call&& call, Token&& token) const {
-    return with_temporary(object, std::move(arguments)..., call, std::forward<Token>(token));
-  }
-
  private:
   using Arguments = std::tuple<Kept<Parameters>...>;
-
-  template <class Given, class Token>
-  auto with_temporary(Object object, Parameters... arguments, const Given& options, Token&& token) const {
-    using Returned = decltype((*this)(object, std::move(arguments)..., options, std::forward<Token>(token)));
-    static_assert(kAllowsTemporaryOptions<Returned, T>,
-                  "GCC 12 miscompiles temporary options in co_await: declare them as a variable, or pass a duration");
-    return (*this)(object, std::move(arguments)..., options, std::forward<Token>(token));
-  }
 
   template <class Alarm>
   struct Initiation {

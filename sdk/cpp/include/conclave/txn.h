@@ -127,9 +127,7 @@ inline Op range(RangeOptions options) { return {std::move(options)}; }
 inline Op put(std::string key, std::string value, PutOptions options = {}) {
   return {Op::Put{std::move(key), std::move(value), std::move(options)}};
 }
-inline Op del(std::string key, DeleteOptions options) { return {Op::Delete{std::move(key), std::move(options)}}; }
-// Not a default argument, which GCC 12 would miscompile inside a co_await expression.
-inline Op del(std::string key) { return del(std::move(key), {}); }
+inline Op del(std::string key, DeleteOptions options = {}) { return {Op::Delete{std::move(key), std::move(options)}}; }
 // A transaction inside: its compares are all evaluated before any operation of the outer one runs.
 inline Op txn(Txn inner) { return {std::make_shared<const Txn>(std::move(inner))}; }
 }  // namespace op

@@ -27,7 +27,7 @@ std::string default_id() {
 
 Instance new_instance(const ServiceOptions& options) {
   const auto now = internal::platform().wall_time().time_since_epoch();
-  Instance instance;  // assigned to: GCC 12 takes the defaults of an initialiser list for uninitialised
+  Instance instance;
   instance.id = options.id;
   instance.service = options.service;
   instance.address = options.address;

@@ -1,5 +1,7 @@
 // The rules of nonblocking.h that depend on real threads and processes.
 #include <gtest/gtest.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <future>
@@ -11,7 +13,6 @@
 
 #include "conclave/async.h"
 #include "conclave/nonblocking.h"
-#include "support/test_fork.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
@@ -172,7 +173,7 @@ TEST_F(Nonblocking, WriteInFlightReportsATrueOutcomeWhenTheClientEnds) {
 
 TEST_F(Nonblocking, ForkedChildCompletesNewCallsInlineAndLeavesThePendingOnes) {
   auto waits = start_waits();
-  const pid_t child = testing::fork_safely();
+  const pid_t child = ::fork();
   ASSERT_GE(child, 0);
   if (child == 0) {
     ::alarm(20);

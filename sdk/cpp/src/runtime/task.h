@@ -1,8 +1,4 @@
 // The coroutine type in which recipes are written. A task never blocks. It suspends, and its Strand resumes it.
-//
-// GCC 12 miscompiles some temporaries in the operand of co_await, so that operand must not contain braces, a lambda or
-// a conditional operator, and co_await must not be part of a condition or of another expression. Give such values a
-// name first. tests/checks/coroutines_test.py enforces this.
 #pragma once
 
 #include <atomic>

@@ -254,7 +254,6 @@ asio::awaitable<conclave::Status> transfer(conclave::Session session, Transfer t
   co_return conclave::Status{};
 }
 
-// GCC 12 would miscompile default options of the operations.
 asio::awaitable<Result<conclave::TxnResult>> replace_key(conclave::Client client) {
   co_return co_await ops::commit(client, conclave::Txn().then(conclave::op::del("old"), conclave::op::put("new", "v")),
                                  asio::use_awaitable);
@@ -266,6 +265,27 @@ TEST_F(Asio, ATransactionCanBeBuiltInsideCoAwait) {
   io_.run();
   EXPECT_EQ(client_.get("old").or_throw(), std::nullopt);
   EXPECT_EQ(client_.get("new").or_throw().value().value, "v");
+}
+
+asio::awaitable<void> use_braced_options(conclave::Client client, conclave::Mutex mutex, std::stop_token stop) {
+  const auto lock = (co_await ops::lock(mutex, {.timeout = 1h, .stop = stop}, asio::use_awaitable)).or_throw();
+  const std::string key = "a-key-that-is-allocated-on-the-heap";
+  (co_await ops::put(client, key, "v", {.call = {.stop = stop}}, asio::use_awaitable)).or_throw();
+  const auto read =
+      co_await ops::commit(client, conclave::Txn().then(conclave::op::range({.key = key})), asio::use_awaitable);
+  EXPECT_TRUE(read && read->succeeded);
+  auto range = co_await ops::range(client, {.key = key, .call = {.stop = stop}}, asio::use_awaitable);
+  EXPECT_EQ(std::move(range).or_throw().kvs.size(), 1U);
+}
+
+TEST_F(Asio, OptionsCanBeBuiltInsideCoAwait) {
+  const std::stop_source source;
+  bool finished = false;
+  asio::co_spawn(io_, use_braced_options(client_, mutex_, source.get_token()),
+                 [&](const std::exception_ptr& thrown) { finished = !thrown; });
+  io_.run();
+  EXPECT_TRUE(finished);
+  EXPECT_TRUE(source.get_token().stop_possible());
 }
 
 TEST_F(Asio, CoroutinesTransferInOppositeDirections) {

@@ -22,7 +22,6 @@
 #include <utility>
 
 #include "conclave/conclave.h"
-#include "support/test_fork.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
@@ -45,7 +44,7 @@ using testing::TestServer;
 // had to be killed.
 int fork_and_wait(const std::function<void()>& run, std::chrono::milliseconds limit = 10s) {
   std::fflush(nullptr);
-  const pid_t child = testing::fork_safely();
+  const pid_t child = ::fork();
   if (child < 0) throw std::runtime_error("cannot fork the test process");
   if (child == 0) {
     in_child = true;

@@ -1,8 +1,5 @@
 // The coroutine type of the simulated applications. Destroying a Task destroys its local variables, as if its thread
 // had been unwound.
-//
-// GCC 12 miscompiles braced options and capturing lambdas inside a co_await expression. Start a call in one statement,
-// and await it in the next.
 #pragma once
 
 #include <coroutine>
