@@ -33,10 +33,15 @@ def await_state(pid, states):
     eventually(lambda: stat(pid)[0] in states, TIMEOUT, f"process {pid} in state {states}")
 
 
-def kill(pidfd):
+def start_time(pid):
+    return stat(pid)[19:20]
+
+
+def kill(pid, started):
+    """Spares a later process that has the same ID."""
     with contextlib.suppress(ProcessLookupError):
-        signal.pidfd_send_signal(pidfd, signal.SIGKILL)
-    os.close(pidfd)
+        if started and start_time(pid) == started:
+            os.kill(pid, signal.SIGKILL)
 
 
 class Tree(ClusterTest):
@@ -52,7 +57,7 @@ class Tree(ClusterTest):
         """Returns the wrapper and the process ID that the script prints."""
         process = self.ctl.start(self, *wrapper, "--", "sh", "-c", script, bufsize=0, **popen)
         pid = next(int(line) for line in process.stdout if line.strip().isdigit())
-        self.addCleanup(kill, os.pidfd_open(pid))
+        self.addCleanup(kill, pid, start_time(pid))
         return process, pid
 
     def revoke(self):
