@@ -1,5 +1,5 @@
-// Two functions of glibc 2.36 that Debian 12's libstdc++ and libcrypt call. With these definitions, the release archive
-// also runs on glibc 2.34. Like glibc's, they read from the kernel and abort if that fails.
+// Two functions of glibc 2.36 that Debian 12's libraries call, such as libcrypt. With these definitions, the release
+// archive also runs on glibc 2.34. Like glibc's, they read from the kernel and abort if that fails.
 #include <errno.h>
 #include <stdint.h>
 #include <stdio.h>

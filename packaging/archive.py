@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Writes the relocatable archive of a finished build: both programs, every library that they need except glibc's and
-libgcc, and the licence notices. scripts/release runs it.
+"""Writes the relocatable archive of a finished build: both programs, every library that they need except glibc's,
+and the licence notices. scripts/release runs it.
 """
 import argparse
 import re
@@ -17,8 +17,8 @@ from older_glibc import replace_arc4random
 ROOT = Path(__file__).resolve().parents[1]
 PROGRAMS = ("conclave", "conclavectl")
 GLIBC = "2.34"  # as stated in docs/operate/install.md
-# glibc itself loads libgcc_s, so distributions install them together. Debian 12's would need glibc 2.35.
-SYSTEM_LIBRARY = re.compile(r"(ld-linux-[\w-]+|lib(anl|c|dl|gcc_s|m|mvec|pthread|resolv|rt|util))\.so\.\d")
+SYSTEM_LIBRARY = re.compile(r"(ld-linux-[\w-]+|lib(anl|c|dl|m|mvec|pthread|resolv|rt|util))\.so\.\d")
+COMPILER_LIBRARIES = ("libgcc_s.so.1", "libstdc++.so.6")  # Debian's are too old
 # The ELF machine and the library directory.
 ARCHITECTURES = {"amd64": ("X86-64", "x86_64-linux-gnu"), "arm64": ("AArch64", "aarch64-linux-gnu")}
 # A directory of its own, so that unpacking the archive into /usr/local replaces no library of other programs.
@@ -27,7 +27,7 @@ README = """\
 Conclave {version} for Linux on {architecture}
 
 bin/conclave is the server and bin/conclavectl the client; both explain themselves with --help.
-They need glibc {glibc} or later, libgcc_s and a mounted /proc.
+They need glibc {glibc} or later and a mounted /proc.
 Move this directory as a whole, and put bin/ or symbolic links to the programs on PATH.
 
 System updates do not reach the libraries in lib/conclave, such as OpenSSL.
@@ -50,7 +50,7 @@ def elf(file: Path) -> str:
 
 
 def needed_libraries(programs: list[Path], directories: list[Path]) -> dict[str, Path]:
-    """The direct and indirect dependencies by SONAME. ldd cannot list those of another architecture."""
+    """The direct and indirect dependencies by SONAME, except the compiler's. ldd cannot list those of another architecture."""
     found: dict[str, Path] = {}
     pending = list(programs)
     while pending:
@@ -59,7 +59,7 @@ def needed_libraries(programs: list[Path], directories: list[Path]) -> dict[str,
         if file not in programs and set(re.findall(r"\(R(?:UN)?PATH\).*\[(.*)\]", headers)) - {"$ORIGIN"}:
             raise ArchiveError(f"{file} has its own library path, so it could load libraries from outside the archive")
         for name in re.findall(r"\(NEEDED\).*\[(.+)\]", headers):
-            if name in found or SYSTEM_LIBRARY.fullmatch(name):
+            if name in found or name in COMPILER_LIBRARIES or SYSTEM_LIBRARY.fullmatch(name):
                 continue
             candidates = [directory / name for directory in directories if (directory / name).is_file()]
             if not candidates:
@@ -116,13 +116,17 @@ def write_archive(build: Path, server: Path | None, architecture: str, glibc: st
     if "console/web/installed" not in inputs:
         raise ArchiveError(f"{build} is built without the console; configure it with -DCONCLAVE_CONSOLE=ON")
     libraries = needed_libraries(programs, [sysroot / prefix / triplet for prefix in ("usr/lib", "lib")])
+    runtime = [Path(run(settings["CMAKE_CXX_COMPILER"], f"-print-file-name={name}").strip()) for name in COMPILER_LIBRARIES]
 
     with tempfile.TemporaryDirectory() as work:
         top = Path(work, f"conclave-{version}-linux-{architecture}")
         (top / LIBRARIES).mkdir(parents=True)
         for name, library in libraries.items():
             shutil.copyfile(library, top / LIBRARIES / name)
-        replace_arc4random(top / LIBRARIES, f"{triplet}-gcc")
+        for library in runtime:
+            run(settings["CMAKE_STRIP"], "-o", top / LIBRARIES / library.name, library)
+            run("patchelf", "--remove-rpath", top / LIBRARIES / library.name)
+        replace_arc4random(top / LIBRARIES, settings["CMAKE_C_COMPILER"])
         check_glibc([*programs, *(top / LIBRARIES).iterdir()], glibc)
         (top / "bin").mkdir()
         for name, program in zip(PROGRAMS, programs, strict=True):
@@ -135,7 +139,7 @@ def write_archive(build: Path, server: Path | None, architecture: str, glibc: st
             shutil.copyfile(ROOT / name, top / name)
         (top / "README").write_text(README.format(version=version, architecture=architecture, glibc=glibc))
         (top / "THIRD-PARTY-NOTICES").write_bytes(notices(
-            [*libraries.values(), *compiled_in(build, inputs, sysroot)], sysroot,
+            [*libraries.values(), *runtime, *compiled_in(build, inputs, sysroot)], sysroot,
             [build / "console/web/dist/licenses.txt"]).encode())
         run("tar", "--create", "--gzip", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--mode=u=rwX,go=rX",
             "--file", output / f"{top.name}.tar.gz", "--directory", work, top.name)

@@ -1,16 +1,18 @@
 #!/usr/bin/env python3
-"""Prints the licence notices of the Debian packages that own the given files.
+"""Prints the licence notices of the packages that own the given files: Debian's, and those of conda-forge's GCC.
 
 Name every library that you bundle, and a header of every library that you compile in. A file that no package owns, a
 package without a copyright file, and a reference to a missing licence text are errors.
 """
 import argparse
+import json
 import os
 import re
 import subprocess
 import sys
 from collections import defaultdict
 from collections.abc import Iterable
+from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
@@ -19,13 +21,21 @@ COMMON_LICENSES = re.compile(r"/usr/share/common-licenses/\{?([\w.,+-]*\w)")
 HEADING = """\
 Third-party notices
 
-This distribution of Conclave contains code from the packages below. Each entry names the source package that it was
-built from, which `apt-get source NAME=VERSION` downloads. Debian keeps all versions at https://snapshot.debian.org/.
+This distribution of Conclave contains code from the packages below. Each entry names the source that it was built from.
+`apt-get source NAME=VERSION` downloads a Debian package's, and Debian keeps all versions at https://snapshot.debian.org/.
 Shared libraries are separate files, which you may replace with compatible builds of your own.
 
 A notice covers its whole source package, including parts that are not in this distribution. The texts that the notices
 cite from /usr/share/common-licenses are at the end.
 """
+GCC_LICENSE = "GPL-3.0-only WITH GCC-exception-3.1"
+GCC_NOTICE = """\
+GCC's runtime libraries and headers, Copyright (C) Free Software Foundation, Inc., as built by conda-forge.
+Their source is at https://gcc.gnu.org/pub/gcc/releases/gcc-{version}/, and the build recipe with its patches at
+https://github.com/conda-forge/ctng-compilers-feedstock. They are licensed under /usr/share/common-licenses/GPL-3 with
+this exception:
+
+{exception}"""
 
 
 class NoticeError(Exception):
@@ -37,6 +47,7 @@ class Package(NamedTuple):
     source: str
     source_version: str
     root: Path
+    conda_prefix: Path | None = None
 
 
 def without_usr(path: str) -> str:
@@ -56,6 +67,18 @@ def owners(root: Path) -> dict[str, Package]:
     return found
 
 
+@cache
+def gcc_owners(prefix: Path) -> dict[Path, Package]:
+    """The files of GCC's packages, if the directory is a conda environment."""
+    found = {}
+    for file in prefix.glob("conda-meta/*.json"):
+        record = json.loads(file.read_text())
+        if record.get("license") == GCC_LICENSE:
+            package = Package(f"{record['name']}-{record['build']}", "gcc", record["version"], Path("/"), prefix)
+            found.update(dict.fromkeys((prefix / name for name in record["files"]), package))
+    return found
+
+
 def packages_of(files: Iterable[Path], sysroot: Path | None) -> set[Package]:
     databases = {root: owners(root) for root in (sysroot, Path("/")) if root}
     packages = set()
@@ -63,8 +86,9 @@ def packages_of(files: Iterable[Path], sysroot: Path | None) -> set[Package]:
         path = Path(os.path.realpath(file))
         root = next(root for root in databases if path.is_relative_to(root))
         package = databases[root].get(without_usr(f"/{path.relative_to(root)}"))
+        package = package or next(filter(None, (gcc_owners(prefix).get(path) for prefix in path.parents)), None)
         if not package or not path.is_file():
-            raise NoticeError(f"{file} is not a file of an installed Debian package, so its licence is unknown")
+            raise NoticeError(f"{file} belongs to neither a Debian package nor conda-forge's GCC, so its licence is unknown")
         packages.add(package)
     return packages
 
@@ -88,13 +112,20 @@ def read(path: Path, purpose: str) -> str:
     return text
 
 
+def notice(package: Package) -> str:
+    purpose = f"the notice of {package.name}"
+    if not package.conda_prefix:
+        return read(package.root / "usr/share/doc" / package.name / "copyright", purpose)
+    exception = read(package.conda_prefix / "share/licenses/libstdc++/RUNTIME.LIBRARY.EXCEPTION", purpose)
+    return GCC_NOTICE.format(version=package.source_version, exception=exception)
+
+
 def notices(files: Iterable[Path], sysroot: Path | None = None, appendices: Iterable[Path] = ()) -> str:
     by_text = defaultdict(list)
     included = packages_of(files, sysroot.resolve() if sysroot else None)
     warn_of_updates(included)
     for package in sorted(included):
-        copyright_file = package.root / "usr/share/doc" / package.name / "copyright"
-        by_text[read(copyright_file, f"the notice of {package.name}")].append(package)
+        by_text[notice(package)].append(package)
     sections, licenses = [HEADING], {}
     for text, packages in by_text.items():
         titles = (f"Package: {each.name} (source: {each.source}={each.source_version})\n" for each in packages)

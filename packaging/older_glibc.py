@@ -36,6 +36,7 @@ def replace_arc4random(directory: Path, compiler: str) -> None:
         if not (directory / REPLACEMENT).exists():
             subprocess.run([compiler, "-shared", "-fPIC", "-O2", "-s", "-o", directory / REPLACEMENT,
                             Path(__file__).with_name("arc4random.c")], check=True)
+            subprocess.run(["patchelf", "--remove-rpath", directory / REPLACEMENT], check=True)  # some compilers add their own
         drop_version(library)
         for function in sorted(used):
             subprocess.run(["patchelf", "--clear-symbol-version", function, library], check=True)

@@ -2,15 +2,18 @@
 
     deb_test.py BUILD_DIRECTORY
 """
+import os
 import re
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
+from archives import check_gcc_notice, library_path, loaded_libraries
 from server import Server
 
 ROOT = Path(__file__).resolve().parents[2]
+PRIVATE = "conclave-gcc-runtime/usr/lib/conclave"
 
 
 def run(*command):
@@ -37,6 +40,7 @@ def check_contents(packages, work):
         "libconclave-dev": ["usr/include/conclave/conclave.h", "usr/include/conclave_c/conclave.h",
                             "usr/lib/libconclave_sdk.a", "usr/lib/cmake/conclave/conclave-config.cmake",
                             "usr/lib/pkgconfig/conclave.pc"],
+        "conclave-gcc-runtime": ["usr/lib/conclave/libstdc++.so.6", "usr/lib/conclave/libgcc_s.so.1"],
     }
     assert packages.keys() == expected.keys(), packages
     for name, patterns in expected.items():
@@ -72,6 +76,19 @@ def check_metadata(packages, work):
     assert (work / "conclavectl/etc/default/conclave-backup").stat().st_mode & 0o777 == 0o600
 
 
+def check_libraries(packages, work):
+    """The programs and libraries need nothing but the private libraries and Debian's."""
+    private = set((work / PRIVATE).iterdir())
+    for name, pattern in (("conclave-server", "usr/bin/*"), ("conclavectl", "usr/bin/*"), ("runtime", "usr/lib/*.so.*")):
+        assert "conclave-gcc-runtime (>= " in run("dpkg-deb", "--field", packages[name], "Depends")
+        for file in (work / name).glob(pattern):
+            assert library_path(file) == "/usr/lib/conclave", file
+            assert private < loaded_libraries(file, work / PRIVATE), file
+    assert not any(map(library_path, private))
+    assert not (work / "conclave-gcc-runtime/DEBIAN/shlibs").exists(), "other packages could depend on it"
+    check_gcc_notice(run("zcat", work / "conclave-gcc-runtime/usr/share/doc/conclave-gcc-runtime/THIRD-PARTY-NOTICES.gz"))
+
+
 def check_manual(work):
     installed = work / "conclave-server/usr/share/doc/conclave-server"
     run(sys.executable, "-B", ROOT / "tests/checks/links.py", installed)
@@ -89,6 +106,7 @@ def check_backup_service(package, port, location):
     for name in re.findall(r"(?m)^#?(CONCLAVE_BACKUP_\w+)=", settings):
         assert name in usage, name
     variables = dict(re.findall(r"(?m)^(\w+)=(.*)", settings)) | {"CONCLAVE_ENDPOINTS": f"127.0.0.1:{port}"}
+    variables["LD_LIBRARY_PATH"] = package.parent / PRIVATE
     unedited = subprocess.run(command, env=variables, capture_output=True, text=True, timeout=60, check=False)
     assert unedited.returncode != 0 and "location" in unedited.stderr, unedited
     location.mkdir()
@@ -98,6 +116,7 @@ def check_backup_service(package, port, location):
 
 def check_default_settings(work):
     """Runs the packaged programs with the packaged settings, moved to other paths and ports."""
+    os.environ["LD_LIBRARY_PATH"] = str(work / PRIVATE)
     server = Server(work / "conclave-server/usr/bin/conclave", folder=work)
     settings = (work / "conclave-server/etc/conclave/conclave.yml").read_text()
     settings = settings.replace("/var/", f"{work}/").replace("localhost:2379", f"127.0.0.1:{server.port}")
@@ -120,6 +139,7 @@ def main():
         assert unrelated.exists()
         check_contents(packages, work)
         check_metadata(packages, work)
+        check_libraries(packages, work)
         check_manual(work)
         check_default_settings(work)
         subprocess.run(["nice", "lintian", "--allow-root", "--fail-on", "error", *packages.values()], check=True)

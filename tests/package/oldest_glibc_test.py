@@ -1,6 +1,6 @@
 """Runs the amd64 archive on the oldest glibc that the manual states: oldest_glibc_test.py BUILD_DIRECTORY.
 
-conda-forge supplies the glibc of Enterprise Linux 9, and the libgcc of its compiler version.
+conda-forge supplies the glibc of Enterprise Linux 9.
 """
 import shutil
 import subprocess
@@ -21,9 +21,9 @@ def main():
     with tempfile.TemporaryDirectory() as directory:
         work = Path(directory).resolve()
         run("micromamba", "create", "-qy", "-r", work / "conda", "-p", work / "system", "--override-channels",
-            "-c", "conda-forge", f"sysroot_linux-64={STATED_GLIBC}", "libgcc-ng=11")
+            "-c", "conda-forge", f"sysroot_linux-64={STATED_GLIBC}")
         glibc = work / "system/x86_64-conda-linux-gnu/sysroot/lib64"
-        loader = [f"{glibc}/ld-linux-x86-64.so.2", "--library-path", f"{glibc}:{work}/system/lib"]
+        loader = [f"{glibc}/ld-linux-x86-64.so.2", "--library-path", str(glibc)]
         assert f"version {STATED_GLIBC}." in run(*loader, "--version")
         archive, _ = release("--only", NATIVE, "--build", sys.argv[1], work / "release")
         commands = unpack(archive, work / "archive") / "bin"

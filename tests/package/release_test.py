@@ -7,7 +7,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from archives import ARCHIVE_GLIBC, NATIVE, check_notices, release, unpack, write_script
+from archives import ARCHIVE_GLIBC, NATIVE, check_notices, library_path, loaded_libraries, release, unpack, write_script
 from deb_test import ROOT, run
 from server import Server
 
@@ -47,12 +47,12 @@ def check_update_warning(work):
 
 
 def check_libraries(top):
-    glibc = {Path(file).name for file in run("dpkg-query", "--listfiles", "libc6", "libgcc-s1").splitlines()}
+    glibc = {Path(file).name for file in run("dpkg-query", "--listfiles", "libc6").splitlines()}
     bundled, loaded = set((top / "lib/conclave").iterdir()), set()
     for program in ("conclave", "conclavectl"):
-        listing = run("ldd", top / "bin" / program)
-        assert "not found" not in listing, listing
-        loaded |= {Path(os.path.normpath(path)) for path in re.findall(r"=> (.+) \(0x", listing)}
+        assert library_path(top / "bin" / program) == "$ORIGIN/../lib/conclave"
+        loaded |= loaded_libraries(top / "bin" / program)
+    assert {library_path(library) for library in bundled} <= {"", "$ORIGIN"}
     assert {path for path in loaded if path.name not in glibc} == bundled, loaded ^ bundled
     assert f"glibc {ARCHIVE_GLIBC} or" in (top / "README").read_text()
     needed = re.findall(r"GLIBC_2\.(\d+)", run("objdump", "--private-headers", *bundled, *(top / "bin").iterdir()))
