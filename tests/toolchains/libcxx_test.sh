@@ -3,7 +3,7 @@
 # shellcheck source=tests/toolchains/common.sh
 . "$(dirname "$0")/common.sh"
 # The machine's C libraries work with libc++, but its C++ libraries do not: GoogleTest is compiled, and spdlog used as headers.
-system="--no-default-config --target=$(gcc -dumpmachine) --sysroot=/"
+system="--no-default-config --target=$(gcc -print-multiarch) --sysroot=/"
 headers_only='-USPDLOG_COMPILED_LIB -USPDLOG_SHARED_LIB -UFMT_SHARED -DFMT_HEADER_ONLY'
 export CC="$prefix/bin/clang" CXX="$prefix/bin/clang++" CFLAGS="$system" CXXFLAGS="$system -stdlib=libc++ $headers_only"
 

@@ -1,5 +1,5 @@
 # An application that takes the SDK from FetchContent if CONCLAVE_SOURCE is set, and from an installed prefix otherwise.
-cmake_minimum_required(VERSION 3.22...3.25)
+cmake_minimum_required(VERSION 4.4)
 project(service CXX)
 enable_testing()
 add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Werror)

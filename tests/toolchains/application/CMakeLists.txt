@@ -2,7 +2,7 @@
 #   SUBPROJECT    takes the SDK from this tree instead of an installation
 #   PROVIDED      the directory with the application's own tl::expected and Boost, which it declares as targets
 #   BOOST_LAYOUT  "libraries" for one target per library, "without-beast" for only some, or the name of a single target
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(application C CXX)
 set(top ${PROJECT_SOURCE_DIR}/../../..)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)

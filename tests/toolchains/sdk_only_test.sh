@@ -1,15 +1,13 @@
 #!/bin/sh
-# The SDK with Ubuntu 22.04's compiler, CMake and libraries: installed, and inside a project that provides its dependencies.
+# The SDK built on its own: installed, and inside a project that provides its dependencies.
 # shellcheck source=tests/toolchains/common.sh
 . "$(dirname "$0")/common.sh"
-export CC="$prefix/bin/x86_64-conda-linux-gnu-gcc" CXX="$prefix/bin/x86_64-conda-linux-gnu-g++"
-# The optional components would find the machine's libraries, which this compiler cannot use.
-set -- "-DCMAKE_PREFIX_PATH=$prefix;$work/installed" -DCMAKE_FIND_USE_CMAKE_SYSTEM_PATH=OFF
+set -- "-DCMAKE_PREFIX_PATH=$work/installed"
 
 rm -rf "$work/installed" "$work/provided"
 configure sdk "$top" -DCONCLAVE_SDK_ONLY=ON "$@"
 build sdk
-"$cmake" --install "$work/sdk" --prefix "$work/installed" >/dev/null
+cmake --install "$work/sdk" --prefix "$work/installed" >/dev/null
 check_private_symbols "$work/installed"
 configure application "$here/application" "$@"
 build application
@@ -17,13 +15,13 @@ run_samples application
 
 # The parent project's own copies, with Boost in several include directories as in Boost's CMake build.
 for library in all asio beast config mpl preprocessor; do mkdir -p "$work/provided/$library/boost"; done
-cp -a "$prefix/include/boost" "$work/provided/all"
+cp -a /usr/include/boost "$work/provided/all"
 cp -al "$work/provided/all" "$work/provided/rest"
 for library in asio beast config mpl preprocessor; do
   mv "$work/provided/rest/boost/$library" "$work/provided/$library/boost"
 done
 mkdir "$work/provided/expected"
-cp -a "$prefix/include/tl" "$work/provided/expected"
+cp -a /usr/include/tl "$work/provided/expected"
 
 check_headers() {  # NAME DIRECTORY...: the compiler read the parent's copies, and no others
   (cd "$work/$1" && ninja -t deps | sed -n 's/^    //p' | sort -u | xargs -d '\n' realpath) >"$work/headers"
@@ -55,5 +53,5 @@ done
 configure parent-without-beast "$here/application" -DSUBPROJECT=ON -DBOOST_LAYOUT=without-beast "$@"
 build parent-without-beast conclave_transport
 ninja -C "$work/parent-without-beast" -t deps >"$work/headers"
-grep -q 'programs/include/boost/beast/' "$work/headers"
+grep -q '/usr/include/boost/beast/' "$work/headers"
 if grep -m 5 'provided/.*/boost/' "$work/headers"; then echo "two copies of Boost were mixed"; exit 1; fi
