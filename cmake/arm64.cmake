@@ -1,8 +1,9 @@
-# Toolchain file for Debian's arm64 cross compiler. packaging/build-arm64 uses it, and sets CMAKE_SYSROOT.
+# Toolchain file for arm64. packaging/build-arm64 uses it, and sets CMAKE_SYSROOT to the result of packaging/arm64-sysroot.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
-set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
+set(CMAKE_C_COMPILER ${CMAKE_SYSROOT}/cross/clang CACHE FILEPATH "")
+set(CMAKE_CXX_COMPILER ${CMAKE_SYSROOT}/cross/clang++ CACHE FILEPATH "")
+set(CMAKE_STRIP aarch64-linux-gnu-strip CACHE STRING "")
 
 # Programs such as protoc and npm run on this machine. Everything else comes from the sysroot.
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)

@@ -18,7 +18,7 @@ SYSROOT = ROOT / "build/arm64-sysroot"
 def check_crc32c(work):
     """Runs the unit test, and looks for the instruction in the code that qemu executed."""
     program, log = work / "crc32c_test", work / "qemu.log"
-    run("aarch64-linux-gnu-g++", f"--sysroot={SYSROOT}", "-std=c++20", "-O2", "-DFMT_SHARED", f"-I{ROOT}",
+    run(SYSROOT / "cross/clang++", "-std=c++23", f"-Wl,-rpath,{SYSROOT}/usr/gcc/lib", "-O2", "-DFMT_SHARED", f"-I{ROOT}",
         ROOT / "base/crc32c_test.cc", ROOT / "build/arm64/base/libconclave_base.a", ROOT / "build/arm64/base/libconclave_log_queue.a",
         "-lgtest_main", "-lgtest", "-lspdlog", "-lfmt", "-o", program)
     assert "[  PASSED  ] 2 tests" in run("qemu-aarch64", "-L", SYSROOT, "-d", "in_asm", "-D", log, program)
@@ -26,9 +26,9 @@ def check_crc32c(work):
 
 
 def emulated(top, work):
-    """Returns commands that run the archive's programs on a system that has nothing but glibc and libgcc."""
+    """Returns commands that run the archive's programs on a system that has nothing but glibc."""
     system = work / "glibc"
-    for name in run("dpkg-query", f"--admindir={SYSROOT}/var/lib/dpkg", "--listfiles", "libc6", "libgcc-s1").splitlines():
+    for name in run("dpkg-query", f"--admindir={SYSROOT}/var/lib/dpkg", "--listfiles", "libc6").splitlines():
         if ".so" in name and "gconv" not in name and name.startswith(("/lib/", "/usr/lib/")):
             copy = system / name.removeprefix("/usr").lstrip("/")
             copy.parent.mkdir(parents=True, exist_ok=True)
