@@ -2,9 +2,11 @@
 
     package_upgrade_test.py BUILD_DIRECTORY RELEASED_VERSION
 """
+import os
 import sys
 import tempfile
 from pathlib import Path
+from unittest.mock import patch
 
 from deb_test import ROOT, build_packages, run
 from debian_root import INSTALL, PRELUDE, bootstrap, inside, skip_without_debootstrap
@@ -71,7 +73,9 @@ def main():
     with tempfile.TemporaryDirectory() as directory:
         root = Path(directory)
         bootstrap(root)
-        build_packages(old_build, root / "old", source=old_build.parent)
+        # dpkg-shlibdeps must find Debian's libstdc++ before that of the default compiler.
+        with patch.dict(os.environ, LD_LIBRARY_PATH=f"/usr/lib/{run('/usr/bin/gcc', '-print-multiarch').strip()}"):
+            build_packages(old_build, root / "old", source=old_build.parent)
         version = run("dpkg-deb", "--field", build_packages(sys.argv[1], root / "new")["conclavectl"], "Version").strip()
         # The scenario has no network, so the new packages' dependencies are downloaded first.
         inside(root, f"{INSTALL} iproute2 systemd /old/*.deb >/dev/null; {INSTALL} --download-only /new/*.deb")
