@@ -4,6 +4,9 @@ FROM debian:bookworm-slim AS build
 WORKDIR /src
 COPY scripts/install-deps scripts/packages.txt scripts/
 RUN scripts/install-deps --build
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+COPY docker/install-toolchain docker/
+RUN docker/install-toolchain
 # Copy only the programs' sources, so that other changes do not invalidate the build cache.
 COPY CMakeLists.txt CMakePresets.json ./
 COPY cmake cmake
@@ -17,10 +20,14 @@ COPY serve serve
 COPY probe probe
 COPY ctl ctl
 RUN cmake --preset release -DCONCLAVE_PRODUCTS_ONLY=ON -DCONCLAVE_CONSOLE=ON -DCMAKE_UNITY_BUILD=ON \
+    -DCMAKE_INSTALL_RPATH=/usr/local/lib/conclave \
  && cmake --build build --target conclave conclavectl --parallel "$(nproc)"
 COPY docker/runtime-packages docker/
+# The programs need newer runtime libraries than Debian's.
 RUN cmake --install build --component server --strip --prefix /out \
  && cmake --install build --component ctl --strip --prefix /out \
+ && install -D --strip -m 644 -t /out/lib/conclave /opt/toolchain/gcc/lib/libstdc++.so.6 /opt/toolchain/gcc/lib/libgcc_s.so.1 \
+ && install -D -m 644 -t /out/share/doc/gcc-runtime /opt/toolchain/gcc/share/licenses/libstdc++/* /usr/share/common-licenses/GPL-3 \
  && docker/runtime-packages /out/bin/* > /out/packages
 
 FROM debian:bookworm-slim
@@ -39,6 +46,8 @@ COPY docker/compose-recover /usr/local/bin/conclave-compose-recover
 COPY docker/secure-setup /usr/local/bin/conclave-secure-setup
 COPY docker/kubernetes-recover /usr/local/bin/conclave-kubernetes-recover
 COPY docker/kubernetes-setup /usr/local/bin/conclave-kubernetes-setup
+COPY --from=build /out/share/ /usr/local/share/
+COPY --from=build /out/lib/ /usr/local/lib/
 COPY --from=build /out/bin/ /usr/local/bin/
 # ETCD_* variables have the lowest precedence, so a flag or either kind of variable can override these defaults.
 ENV ETCD_DATA_DIR=/var/lib/conclave \

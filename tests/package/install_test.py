@@ -1,9 +1,10 @@
 """Installs the Debian packages in a clean root, runs the server as its unit would, and builds and runs the README's
-program there. Needs root, debootstrap and the machine's package mirror.
+program there. Needs root, debootstrap, micromamba and the machine's package mirror.
 
     install_test.py BUILD_DIRECTORY
 """
 import re
+import shutil
 import sys
 import tempfile
 from pathlib import Path
@@ -22,6 +23,7 @@ runuser -u conclave -- $(sed -n 's/^ExecStart=//p' /lib/systemd/system/conclave.
 until_true 'conclavectl endpoint health'
 
 cd /orders
+PATH=/usr/local/bin:$PATH
 g++ -std=c++20 main.cc -o with_pkg_config $(pkg-config --cflags --libs conclave)
 cmake -S . -B build >/dev/null
 cmake --build build >/dev/null
@@ -50,6 +52,9 @@ def block(page, language):
 
 def main():
     skip_without_debootstrap("long_install")
+    if not (micromamba := shutil.which("micromamba")):
+        print("SKIPPED: long_install: needs micromamba")
+        sys.exit(77)
     with tempfile.TemporaryDirectory() as directory:
         root = Path(directory)
         bootstrap(root)
@@ -60,7 +65,12 @@ def main():
 
         # The packages come first, so that the tools cannot hide a missing dependency.
         inside(root, f"{INSTALL} {' '.join(debs)} >/dev/null; conclave --version; conclavectl --help >/dev/null")
-        inside(root, f"{INSTALL} cmake g++ iproute2 make man-db pkg-config systemd >/dev/null")
+        inside(root, "ldd -r /usr/lib/libconclave*.so >/listing 2>&1; ! grep -E 'not found|undefined' /listing")
+        inside(root, f"{INSTALL} binutils ca-certificates iproute2 libc6-dev make man-db pkg-config systemd >/dev/null")
+        shutil.copy("/etc/ssl/certs/ca-certificates.crt", root / "etc/ssl/certs")  # for a mirror with its own CA
+        for program in (micromamba, ROOT / "docker/install-toolchain"):
+            shutil.copy(program, root / "usr/sbin")
+        inside(root, "install-toolchain")
         inside(root, SCENARIO, "--net")
 
 
