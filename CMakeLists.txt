@@ -23,6 +23,10 @@ if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
 
+# A libstdc++ that was configured for an old glibc, such as conda-forge's, times every wait by the wall clock. Setting that
+# clock back would then delay keepalives and timeouts.
+add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
+
 include(cmake/sdk.cmake)
 if(CONCLAVE_SDK_ONLY)
   set(CONCLAVE_TESTS OFF)

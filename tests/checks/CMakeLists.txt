@@ -25,6 +25,11 @@ add_test(NAME links_self_test COMMAND ${python} ${here}/links_test.py)
 add_test(NAME bench_gateway COMMAND ${python} ${PROJECT_SOURCE_DIR}/bench/sizes/gateway_test.py)
 set_tests_properties(links links_self_test bench_gateway PROPERTIES TIMEOUT 60 LABELS checks)
 
+# A wait by the wall clock would last longer when that clock is set back.
+add_test(NAME monotonic_waits COMMAND sh -c [[for file; do nm -D "$file" | grep -q pthread_cond_clockwait || exit 1; done]] sh
+                                      $<TARGET_FILE:conclave> $<TARGET_FILE:conclave_c>)
+set_tests_properties(monotonic_waits PROPERTIES TIMEOUT 60 LABELS checks)
+
 # Unity builds and precompiled headers hide missing includes.
 foreach(transport cpprestsdk beast)
   conclave_long_test(long_build_${transport} ${CMAKE_CTEST_COMMAND}
