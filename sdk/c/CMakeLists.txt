@@ -42,10 +42,19 @@ endfunction()
 
 # Nothing but the symbols of src/conclave.map is exported; a new one gets the version of the release that brings it.
 set(map ${CMAKE_CURRENT_SOURCE_DIR}/src/conclave.map)
+# Gives a shared library with a C interface its own hidden libstdc++, so that programs with an older one can load it.
+# cpprestsdk and the sanitizers need the shared libstdc++.
+function(conclave_c_private_runtime target)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CONCLAVE_TRANSPORT STREQUAL beast AND NOT CONCLAVE_SANITIZE)
+    target_link_options(${target} PRIVATE -static-libstdc++)
+  endif()
+endfunction()
+
 add_library(conclave_c SHARED $<TARGET_OBJECTS:conclave_c_objects>)
 set_target_properties(conclave_c PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}
   LINKER_LANGUAGE CXX LINK_DEPENDS ${map} EXPORT_NAME c)
 conclave_c_formats(conclave_c)
+conclave_c_private_runtime(conclave_c)
 # nodelete: what runs when the program forks or ends must still be there after a dlclose.
 target_link_options(conclave_c PRIVATE -Wl,--version-script=${map} -Wl,-z,nodelete)
 if(CONCLAVE_SANITIZE MATCHES undefined AND CMAKE_C_COMPILER_ID MATCHES Clang)

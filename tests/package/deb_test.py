@@ -83,7 +83,10 @@ def check_libraries(packages, work):
         assert "conclave-gcc-runtime (>= " in run("dpkg-deb", "--field", packages[name], "Depends")
         for file in (work / name).glob(pattern):
             assert library_path(file) == "/usr/lib/conclave", file
-            assert private < loaded_libraries(file, work / PRIVATE), file
+            if file.name.startswith("libconclave_c."):  # also loads into a program that has Debian's libstdc++ and libgcc
+                assert not re.search(r"libstdc\+\+|GCC_1[3-9]", run("objdump", "--private-headers", file)), file
+            else:
+                assert private < loaded_libraries(file, work / PRIVATE), file
     assert not any(map(library_path, private))
     assert not (work / "conclave-gcc-runtime/DEBIAN/shlibs").exists(), "other packages could depend on it"
     check_gcc_notice(run("zcat", work / "conclave-gcc-runtime/usr/share/doc/conclave-gcc-runtime/THIRD-PARTY-NOTICES.gz"))

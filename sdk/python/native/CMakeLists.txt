@@ -5,6 +5,7 @@ target_include_directories(conclave_python PRIVATE ../../c/include ../../cpp/src
 target_compile_features(conclave_python PRIVATE cxx_std_23)
 target_link_libraries(conclave_python PRIVATE conclave_sdk)
 conclave_c_formats(conclave_python)
+conclave_c_private_runtime(conclave_python)
 set(map ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 set_target_properties(conclave_python PROPERTIES LINK_DEPENDS ${map})
 # nodelete: Python unloads the library on exit, while the SDK's threads may still run.
