@@ -140,6 +140,8 @@ class Cluster:
     def __enter__(self):
         try:
             self.start()
+            for member in self:
+                member.await_bootstrap()
         except BaseException as error:
             self.__exit__(type(error))
             raise

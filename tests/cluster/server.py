@@ -37,6 +37,7 @@ class Server:
 
     def __enter__(self):
         self.start()
+        self.await_bootstrap()
         return self
 
     def __exit__(self, *_):
@@ -78,6 +79,11 @@ class Server:
                 pass
             time.sleep(0.005)
         raise AssertionError(f"server not ready in {seconds} s:\n{self.log()[-2000:]}")
+
+    def await_bootstrap(self):
+        """After a slow start, a new cluster serves reads before it has enabled exactly-once writes."""
+        if "before the member is ready" in self.log():
+            self.await_log("ready to serve client requests")
 
     def is_healthy(self):
         with contextlib.closing(self.connect()) as connection:
