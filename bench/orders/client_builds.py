@@ -1,5 +1,4 @@
 """Compiles the clients that are not part of the CMake build."""
-import os
 import subprocess
 from pathlib import Path
 
@@ -13,8 +12,8 @@ def build_go_client(directory: Path) -> Path:
 
 
 def build_released_client(source: Path, release: Path, program: Path) -> Path:
-    """`release` is a build directory from scripts/build-release."""
-    subprocess.run([os.environ.get("CXX", "c++"), "-std=c++20", "-O2", "-DNDEBUG", source,
+    """`release` is a build directory from scripts/build-release, which uses the same compiler."""
+    subprocess.run(["/usr/bin/g++", "-std=c++20", "-O2", "-DNDEBUG", source,
                     f"-I{release}/../sdk/cpp/include", release / "sdk/cpp/libconclave_sdk.a",
                     "-lssl", "-lcrypto", "-pthread", "-o", program], check=True)
     return program

@@ -73,7 +73,7 @@ if(GO)
 
   conclave_released_versions(versions)
   conclave_long_test(long_released_exclusion env PYTHONPATH=${here}/../cluster ${Python3_EXECUTABLE} ${here}/released_exclusion_test.py
-    $<TARGET_FILE:conclave> $<TARGET_FILE:holder> ${there}/go/clients ${CMAKE_CXX_COMPILER} ${versions})
+    $<TARGET_FILE:conclave> $<TARGET_FILE:holder> ${there}/go/clients ${versions})
   set_tests_properties(long_released_exclusion PROPERTIES FIXTURES_REQUIRED client_go)
 else()
   conclave_skip_tests("Go is not installed" client_go client_go_secure client_benchmark client_exclusion client_etcdctl_go
@@ -86,7 +86,7 @@ conclave_compile_quickly(sharer)
 set_target_properties(sharer PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 conclave_released_versions(versions)
 conclave_long_test(long_released_sharing env PYTHONPATH=${here}/../cluster ${Python3_EXECUTABLE} ${here}/released_sharing_test.py
-  $<TARGET_FILE:conclave> ${CMAKE_CXX_COMPILER} $<TARGET_FILE:sharer> ${versions})
+  $<TARGET_FILE:conclave> $<TARGET_FILE:sharer> ${versions})
 
 set(number 0)
 foreach(program ${etcdctls})

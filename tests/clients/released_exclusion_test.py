@@ -1,6 +1,6 @@
 """This SDK, those of released versions and etcd's Go client contend for one lock and one election.
 
-    released_exclusion_test.py SERVER HOLDER GO_CLIENT COMPILER VERSION...
+    released_exclusion_test.py SERVER HOLDER GO_CLIENT VERSION...
 """
 import contextlib
 import itertools
@@ -100,13 +100,13 @@ def check_observer(observer, lines, holds, programs):
     print(f"elect: the observer of {observer} saw {dict(sorted(values.items()))}")
 
 
-def main(server_program, holder, go_client, compiler, *versions):
+def main(server_program, holder, go_client, *versions):
     with tempfile.TemporaryDirectory() as work:
         programs = {CURRENT: holder, "go": go_client}
         for version in versions:
             build = subprocess.check_output([HERE / "../../scripts/build-release", version, "conclave_sdk"], text=True)
             programs[version] = Path(work, version)
-            compile_program(compiler, Path(build.strip()), HERE / "holder.cc", programs[version])
+            compile_program(Path(build.strip()), HERE / "holder.cc", programs[version])
 
         with Server(server_program) as server, contextlib.ExitStack() as stack:
             check_exclusion(server, programs, "lock", "lock")

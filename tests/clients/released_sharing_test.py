@@ -1,6 +1,6 @@
 """This SDK, which numbers its writes, shares a counter and two queues with the SDKs of released versions.
 
-    released_sharing_test.py SERVER COMPILER SHARER VERSION...
+    released_sharing_test.py SERVER SHARER VERSION...
 """
 import contextlib
 import subprocess
@@ -36,13 +36,13 @@ def share(server, programs, work):
     return [(client, *line.split()) for client, output in outputs.items() for line in output.read_text().splitlines()]
 
 
-def main(server_program, compiler, sharer, *versions):
+def main(server_program, sharer, *versions):
     with tempfile.TemporaryDirectory() as work:
         programs = {"current": sharer}
         for version in versions:
             build = subprocess.check_output([HERE / "../../scripts/build-release", version, "conclave_sdk"], text=True)
             programs[version] = Path(work, version)
-            compile_program(compiler, Path(build.strip()), HERE / "sharer.cc", programs[version])
+            compile_program(Path(build.strip()), HERE / "sharer.cc", programs[version])
         with Server(server_program) as server:
             lines = share(server, programs, Path(work))
             identities = server.post("/v3/once/status", {})[1].get("clients")

@@ -38,8 +38,8 @@ foreach(version ${versions})
     sh -ec [[old=$("$0/scripts/build-release" "$1" config_reload) && python3 "$0/tests/ctl/released_reloader.py" "$old/bin/config_reload" "$1"]]
     ${PROJECT_SOURCE_DIR} ${version})
   conclave_long_test(long_released_discovery_${version} env ${environment}
-    sh -ec [[old=$("$0/scripts/build-release" "$1" conclave_sdk) && python3 "$0/tests/ctl/released_discovery.py" "$old" "$2"]]
-    ${PROJECT_SOURCE_DIR} ${version} ${CMAKE_CXX_COMPILER})
+    sh -ec [[old=$("$0/scripts/build-release" "$1" conclave_sdk) && python3 "$0/tests/ctl/released_discovery.py" "$old"]]
+    ${PROJECT_SOURCE_DIR} ${version})
 endforeach()
 add_library(released_discovery OBJECT EXCLUDE_FROM_ALL released_discovery.cc)  # gives clang-tidy a compile command
 target_link_libraries(released_discovery PRIVATE conclave::sdk)

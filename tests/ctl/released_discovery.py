@@ -1,4 +1,4 @@
-"""released_discovery.py BUILD_DIRECTORY COMPILER: the SDK of a released version reads today's records and cache files."""
+"""released_discovery.py BUILD_DIRECTORY: the SDK of a released version reads today's records and cache files."""
 import shutil
 import sys
 import tempfile
@@ -16,7 +16,7 @@ class ReleasedDiscovery(ClusterTest):
     def test_reads_records_and_cache_file(self) -> None:
         build = Path(sys.argv[1])
         work = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        compile_program(sys.argv[2], build, Path(__file__).with_suffix(".cc"), work / "reader")
+        compile_program(build, Path(__file__).with_suffix(".cc"), work / "reader")
         reader = Ctl(program=str(work / "reader"))
         for line in (GOLDEN / "records.txt").read_text().splitlines():
             self.ctl("put", *line.split(" ", 1))
