@@ -52,7 +52,8 @@ class Tidy:
         for file in self.unchecked:
             host = self.hosts[file]
             is_test = any("GTEST" in flag for flag in self.flags.get(host, []))
-            kind = file.relative_to(Path.cwd()).parts[0], host.suffix, is_test
+            standard = [flag for flag in self.flags.get(host, []) if flag.startswith("-std=")]
+            kind = file.relative_to(Path.cwd()).parts[0], *standard, is_test
             groups.setdefault(kind if host in self.flags else file, []).append(file)
         batches = []
         for group in groups.values():

@@ -27,7 +27,7 @@ def digest(file: Path) -> str:
 def included_files(scanner: Path, flags: dict[Path, list[str]]) -> dict[Path, list[str]]:
     """Lists each file and its headers. A file that cannot be preprocessed is left out, so clang-tidy reports the error."""
     commands = [{"directory": str(Path.cwd()), "file": str(file),
-                 "arguments": [str(scanner.with_name("clang")), "-xc++" if "-std=c++23" in words else "-xnone",
+                 "arguments": [str(scanner.with_name("clang")), "-xc++" if "-std=c++" in str(words) else "-xnone",
                                "-D__clang_analyzer__", *words, "-c", str(file)]} for file, words in flags.items()]
     with tempfile.NamedTemporaryFile("w") as database:
         print(json.dumps(commands), file=database, flush=True)

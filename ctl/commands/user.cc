@@ -22,7 +22,7 @@ std::string read_new_password(const Arguments& arguments, const std::string& use
   return password;
 }
 
-const std::string& require_password(const std::string& password) {
+std::string require_password(std::string password) {
   if (password.empty()) throw Failure(Exit::kBadArguments, "the new password is empty");
   return password;
 }

@@ -1,13 +1,19 @@
 #include "ctl/output/unified_diff.h"
 
 #include <algorithm>
+#include <functional>
+#include <iostream>
+#include <list>
+#include <string>
 #include <vector>
 
+// dtl 1.20 assigns to `this->trivial` in an unused const function, which compilers reject. A dependent call defers
+// that check until the function is instantiated. The standard headers that dtl needs come first, before the macro.
 #pragma GCC diagnostic push
-#if __GNUC__ >= 15
-#pragma GCC diagnostic ignored "-Wtemplate-body"  // dtl 1.20 has an ill-formed member function, which is not used here
-#endif
+#pragma GCC diagnostic ignored "-Wkeyword-macro"
+#define this std::identity{}(this)
 #include <dtl/dtl.hpp>
+#undef this
 #pragma GCC diagnostic pop
 
 namespace ctl {

@@ -28,7 +28,7 @@ class QuoteService final : public shop::Quotes::Service {
 
 int main(int argc, char** argv) try {
   conclave::ShutdownSignal shutdown;  // before gRPC starts its threads
-  const int port = argc == 3 ? std::atoi(argv[2]) : 0;
+  const int port = argc == 3 ? std::stoi(argv[2]) : 0;
   if (port < 1 || port > 65535) throw std::invalid_argument("usage: quote_server ADDRESS PORT");
   const conclave::Instance own{.address = argv[1], .port = static_cast<std::uint16_t>(port)};
 

@@ -85,7 +85,7 @@ std::string describe(const X509& certificate) {
 
 Result<std::shared_ptr<const Credentials>> Credentials::make(const TlsOptions& options, TlsMaterial material) {
   ERR_clear_error();
-  const std::shared_ptr<Credentials> made(new Credentials(options, std::move(material)));
+  std::shared_ptr<Credentials> made(new Credentials(options, std::move(material)));
   if (!made->material_.authorities.empty()) {
     made->store_.reset(X509_STORE_new(), X509_STORE_free);
     CHECK(made->store_ != nullptr, "out of memory");

@@ -4,9 +4,10 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
+#include <string>
 
 extern "C" int sync_file_range(int, off64_t, off64_t, unsigned) {
   std::fputs("sync_file_range denied\n", stderr);
-  errno = std::atoi(std::getenv("CONCLAVE_TEST_ERRNO"));
+  errno = std::stoi(std::getenv("CONCLAVE_TEST_ERRNO"));
   return -1;
 }

@@ -109,9 +109,9 @@ void Liveness::heal() {
 
 void Liveness::report(const std::string& violation) {
   if (cluster_.stopped()) return;
-  std::string text = violation;
-  for (const std::string& fault : injected_) text += "; " + fault;
-  cluster_.fault(text);
+  std::string faults;
+  for (const std::string& fault : injected_) faults += "; " + fault;
+  cluster_.fault(violation + faults);
 }
 
 uint64_t Liveness::term() {

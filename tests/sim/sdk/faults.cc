@@ -45,6 +45,7 @@ void Faults::repeat(Fault fault, Time interval_max, const Work& inject) {
 // A member that is restarting has no process to freeze, and will serve requests as soon as it is up.
 void Faults::strike(std::size_t member, void (Members::*fault)(std::size_t)) {
   (*sim_.members.*fault)(member);
+  // NOLINTNEXTLINE(bugprone-compare-pointer-to-member-virtual-function): GCC and Clang compare the vtable offsets.
   sim_.network.hold_requests(member, fault == &Members::freeze && sim_.members->process(member) != 0);
 }
 

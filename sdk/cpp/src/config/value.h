@@ -6,12 +6,18 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "config/text.h"
 
 namespace conclave::inline v1::internal::config {
+
+// Unlike std::pair, this does not inspect `T`, so Clang can instantiate it while it completes Value.
+template <class T>
+struct Named {
+  std::string first;
+  T second;
+};
 
 struct Value {
   enum class Kind : std::uint8_t {
@@ -23,7 +29,7 @@ struct Value {
     kList,
     kMapping,
   };
-  using Member = std::pair<std::string, Value>;
+  using Member = Named<Value>;
 
   Kind kind = Kind::kNull;
   bool unquoted = false;      // a TOML date, time or float

@@ -42,6 +42,7 @@ Json coerce_to_integer(const Json& value) {
 std::string coerce_to_text(const Json& value) { return value.is_string() ? value.text() : value.dump(); }
 
 const Json& address_field(const Json& value) {
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): no caller passes a temporary.
   if (value.is_string()) return value;
   for (const char* name : {"address", "addr", "ip", "host"}) {
     const Json& field = field_ignoring_case(value, name);

@@ -131,7 +131,7 @@ std::optional<std::shared_ptr<WatchCore>> StreamPlan::confirm(Actions& actions, 
                                                               std::int64_t watch_id) {
   const auto requested = carrier.watches.confirm(watch_id);
   if (!requested) return std::nullopt;
-  const auto watch = actions.held.emplace_back(requested->lock());
+  auto watch = actions.held.emplace_back(requested->lock());
   const auto found = assignments_.find(watch.get());
   if (found == assignments_.end() || found->second.asked != carrier.id) {
     carrier.abandon(watch_id);

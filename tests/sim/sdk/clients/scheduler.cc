@@ -74,7 +74,8 @@ void Scheduler::step() {
 }
 
 void Scheduler::run(const std::shared_ptr<Thread>& chosen) {
-  const std::shared_ptr<Thread> thread = chosen;  // the work may change threads_
+  // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the work may change threads_.
+  const std::shared_ptr<Thread> thread = chosen;
   members_.spend(dice_.between(1us, 20us));
   const Thread* const outer = std::exchange(current_, thread.get());
   ++thread->running_;
