@@ -40,8 +40,6 @@ function(conclave_c_formats target)
   endforeach()
 endfunction()
 
-# Nothing but the symbols of src/conclave.map is exported; a new one gets the version of the release that brings it.
-set(map ${CMAKE_CURRENT_SOURCE_DIR}/src/conclave.map)
 # Gives a shared library with a C interface its own hidden libstdc++, so that programs with an older one can load it.
 # cpprestsdk and the sanitizers need the shared libstdc++.
 function(conclave_c_private_runtime target)
@@ -50,6 +48,8 @@ function(conclave_c_private_runtime target)
   endif()
 endfunction()
 
+# Nothing but the symbols of src/conclave.map is exported; a new one gets the version of the release that brings it.
+set(map ${CMAKE_CURRENT_SOURCE_DIR}/src/conclave.map)
 add_library(conclave_c SHARED $<TARGET_OBJECTS:conclave_c_objects>)
 set_target_properties(conclave_c PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}
   LINKER_LANGUAGE CXX LINK_DEPENDS ${map} EXPORT_NAME c)
