@@ -51,7 +51,8 @@ target_link_libraries(conclave_sdk PUBLIC Threads::Threads
 if(CONCLAVE_TRANSPORT STREQUAL cpprestsdk)
   find_package(cpprestsdk REQUIRED)
   target_link_libraries(conclave_transport PRIVATE cpprestsdk::cpprest)
-  set_target_properties(conclave_transport PROPERTIES CXX_STANDARD 20)  # Clang rejects cpprestsdk's json.h in C++23
+  # Clang rejects cpprestsdk's json.h in C++23, which is the standard of the precompiled headers.
+  set_target_properties(conclave_transport PROPERTIES CXX_STANDARD 20 DISABLE_PRECOMPILE_HEADERS ON)
   target_link_libraries(conclave_sdk INTERFACE $<LINK_ONLY:cpprestsdk::cpprest>)
 endif()
 
