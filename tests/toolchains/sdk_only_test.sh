@@ -2,13 +2,18 @@
 # The SDK built on its own: installed, and inside a project that provides its dependencies.
 # shellcheck source=tests/toolchains/common.sh
 . "$(dirname "$0")/common.sh"
-set -- "-DCMAKE_PREFIX_PATH=$work/installed"
+# The build has only the four required libraries. A variable that is already set ends the search for an optional one.
+set -- "-DCMAKE_PREFIX_PATH=$prefix;$work/installed" -DCONCLAVE_TOMLPLUSPLUS_INCLUDE_DIR=OFF
+for library in pcre2-32 fyaml yaml; do set -- "$@" "-DCONCLAVE_${library}_LIBRARY=OFF"; done
 
 rm -rf "$work/installed" "$work/provided"
 configure sdk "$top" -DCONCLAVE_SDK_ONLY=ON "$@"
 build sdk
 cmake --install "$work/sdk" --prefix "$work/installed" >/dev/null
 check_private_symbols "$work/installed"
+if find "$work/installed" -name 'libconclave*' | grep -E '_(schema|yaml|toml|releases)\.a$'; then echo "an optional library was used"; exit 1; fi
+ninja -C "$work/sdk" -t deps >"$work/headers"
+grep -q 'programs/include/nlohmann/json.hpp' "$work/headers"
 configure application "$here/application" "$@"
 build application
 run_samples application
