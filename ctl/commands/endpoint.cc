@@ -119,7 +119,6 @@ void print_status_fields(const Context& context, const std::string& endpoint, co
       .integer("Leader", status.leader_id)
       .flag("IsLearner", status.learner)
       .integer("RaftIndex", status.raft_index)
-      .integer("RaftTerm", status.raft_term)
       .integer("RaftAppliedIndex", status.raft_applied_index)
       .plain("Errors", "[" + join(status.errors, " ") + "]")
       .text("Endpoint", endpoint)
