@@ -52,7 +52,7 @@ def main():
         mirror(Path(sys.argv[1]).resolve(), root)
         default = selected(root, "scripts/test")
         covered = selected(root, ".ci/run", "full") | selected(root, "scripts/test", "--all", "-L", "^long$")
-        declared = set(re.findall(r"^ *add_test\((?:\[=+\[)?([^\] ]+)", (root / "declarations").read_text(), re.MULTILINE))
+        declared = set(re.findall(r'^ *add_test\("([^"]+)"', (root / "declarations").read_text(), re.MULTILINE))
     assert default and declared >= covered.keys(), "cannot read the declared tests"
 
     problems = [f"{name} belongs to no stage" for name in sorted(declared - covered.keys())]
