@@ -10,7 +10,11 @@ namespace mvcc {
 
 KeyIndex::Entry* KeyIndex::Entry::make(std::string_view key) {
   static_assert(sizeof(Entry) == 56 && alignof(Entry) == 8);
+  // For Clang, libstdc++'s unique_ptr has no standard layout. Both compilers support offsetof without virtual bases.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Winvalid-offsetof"
   static_assert(offsetof(Entry, key_size_) + sizeof(key_size_) == kKeyOffset);
+#pragma GCC diagnostic pop
   CHECK(key.size() <= std::numeric_limits<uint32_t>::max(), key.size());
   void* block = ::operator new(std::max(sizeof(Entry), kKeyOffset + key.size()));
   Entry* entry = new (block) Entry();

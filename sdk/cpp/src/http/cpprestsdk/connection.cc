@@ -165,11 +165,11 @@ class CpprestConnection : public HttpConnection, public std::enable_shared_from_
           if (!exchange->leaving()) throw AbandonedRequest();
         });
     const TimePoint began = BootClock::now();
-    send(std::move(request), std::move(exchange));
+    send_request(std::move(request), std::move(exchange));
     note_setup(began);
   }
 
-  void send(web::http::http_request request, std::shared_ptr<HttpExchange> exchange) {
+  void send_request(web::http::http_request request, std::shared_ptr<HttpExchange> exchange) {
     try {
       const SignalsBlocked blocked;  // the first request starts the thread of cpprestsdk's resolver
       client_->request(std::move(request), give_up_.get_token())
