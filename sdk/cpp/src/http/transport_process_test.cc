@@ -20,8 +20,10 @@
 #include "http/dialer.h"
 #include "http/exchange.h"
 #include "runtime/clock.h"
+#include "runtime/platform.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
+#include "support/test_wait.h"
 
 namespace conclave::transport_test {
 namespace {
@@ -60,6 +62,45 @@ TEST(Transport, LeavesTheApplicationsSocketsAlone) {
   EXPECT_TRUE(server.client().put("k", "v"));
   EXPECT_EQ(::fcntl(own, F_GETFD), 0);
   ::close(own);
+}
+
+// The system, on a machine that sleeps for an hour whenever the calling thread reads the clock.
+class SleepingMachine final : public internal::Platform {
+ public:
+  internal::TimePoint now() override {
+    internal::clock_moved += std::chrono::nanoseconds(1h).count();
+    return system_.now();
+  }
+  std::chrono::system_clock::time_point wall_time() override { return system_.wall_time(); }
+  std::uint64_t random() override { return system_.random(); }
+  std::string host_name() override { return system_.host_name(); }
+  std::int64_t process_id() override { return system_.process_id(); }
+  std::unique_ptr<internal::Loop> start_loop(const char* name) override { return system_.start_loop(name); }
+  std::unique_ptr<internal::Executor> start_pool(const std::string& name, int threads) override {
+    return system_.start_pool(name, threads);
+  }
+  std::unique_ptr<internal::Firing> start_firing() override { return system_.start_firing(); }
+  void wait(std::condition_variable& wake, std::unique_lock<std::mutex>& lock) override { system_.wait(wake, lock); }
+
+ private:
+  internal::Platform& system_ = internal::platform();
+};
+
+// A client does not probe its members while the transport reports a backlog.
+TEST(Transport, SuspensionWhileConnectingLeavesNoLastingBacklog) {
+  const TestServer server;
+  const auto transport = internal::system_transport();
+  const auto member = transport->member(server.endpoint(), {});
+  const auto status = std::make_shared<std::atomic<int>>(0);
+  std::shared_ptr<internal::Exchange> exchange;
+  {
+    SleepingMachine machine;
+    const internal::ScopedPlatform scope(machine);
+    exchange = member->get("/version", [status](const internal::HttpReply& reply) { *status = reply.status; });
+  }
+  EXPECT_TRUE(testing::eventually([&] { return *status == 200; }));
+  internal::move_clock(internal::kBacklogWaitMax);
+  EXPECT_TRUE(testing::eventually([&] { return !transport->backlogged(); }));
 }
 
 // A member's pool, with connections whose fate the test decides.

@@ -33,13 +33,14 @@ using web::http::client::http_client_config;
 constexpr std::chrono::hours kReadTimeout{24};
 
 // cpprestsdk parses the system's CA bundle for each TLS connection before it connects, which can take seconds on a busy
-// machine. The handshake then gets as long again.
+// machine. The handshake then gets as long again, up to a limit, because the process may have been suspended meanwhile.
 constexpr std::chrono::milliseconds kSlowSetup{250};
 std::atomic<TimePoint> backlog_until{TimePoint{}};
 
 void note_setup(TimePoint began) {
   const TimePoint now = BootClock::now();
-  if (now - began > kSlowSetup) backlog_until = std::max(backlog_until.load(), now + (now - began));
+  const auto setup = std::min<BootClock::duration>(now - began, kBacklogWaitMax);
+  if (setup > kSlowSetup) backlog_until = std::max(backlog_until.load(), now + setup);
 }
 
 http_client_config config_of(const Target& target, const std::shared_ptr<ClientSocket>& socket) {
