@@ -1,7 +1,9 @@
 // What the tests of conclave/asio.h share: the chosen kind of Asio, a server and a context.
 #pragma once
 
-#include <utility>  // Boost 1.74 uses std::exchange without including this
+// Debian's versions of Asio use these without including them.
+#include <exception>
+#include <utility>
 
 #if defined(CONCLAVE_TEST_STANDALONE_ASIO)
 #include <asio/bind_executor.hpp>

@@ -16,7 +16,9 @@
 #endif
 #endif
 
-#include <utility>  // Boost 1.74 uses std::exchange without including this
+// Older versions of Asio use these without including them.
+#include <exception>
+#include <utility>
 
 #if defined(CONCLAVE_USE_BOOST_ASIO)
 #include <boost/asio/associated_executor.hpp>
