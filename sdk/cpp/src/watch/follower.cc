@@ -164,7 +164,7 @@ Result<Request> Follower::list_request() const {
   }
   range.limit = options_.page_keys;
   range.keys_only = options_.past == Past::kListKeys && !listing_.gap;
-  if (in_past_) range.revision = reported_.front();
+  if (in_past_) range.revision = Revision{number(reported_.front()) + (past_is_compacted_ ? 1 : 0)};
   return range_request(core_->keys(), range);
 }
 
@@ -223,6 +223,9 @@ Result<bool> Follower::add_response(Result<Reply> reply) {
   }
   RangeResult page = take_range(*reply, core_->keys());
   const bool more = std::exchange(page.more, false) && !page.kvs.empty();
+  if (in_past_ && past_is_compacted_) {
+    for (KeyValue& kv : page.kvs) kv.mod_revision = {};  // the owner has not seen these versions yet
+  }
   if (listing_.ranges.empty()) {
     listing_.revision = in_past_ ? reported_.front() : page.revision;
     listing_.ranges.push_back(std::move(page));
@@ -233,8 +236,11 @@ Result<bool> Follower::add_response(Result<Reply> reply) {
 }
 
 void Follower::on_list_failed(Deferred& deferred, const Error& error) {
-  listing_.ranges.clear();                            // the revision of the pages may have been compacted
-  if (in_past_ && error.code == Code::kOutOfRange) {  // the watch reports the gap
+  listing_.ranges.clear();  // the revision of the pages may have been compacted
+  if (in_past_ && error.code == Code::kOutOfRange) {
+    // A watch can still start at the compacted revision itself. After a later compaction, it reports the gap.
+    deferred.list = !std::exchange(past_is_compacted_, true);
+    if (deferred.list) return;
     in_past_ = false;
     return watch(deferred);
   }

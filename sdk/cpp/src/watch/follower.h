@@ -126,6 +126,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
   std::vector<Revision> reported_ CONCLAVE_GUARDED_BY(mutex_);  // for each range, up to which revision
   std::uint64_t epoch_ CONCLAVE_GUARDED_BY(mutex_);             // of those revisions
   bool in_past_ CONCLAVE_GUARDED_BY(mutex_) = false;            // the listing is that of Past::kListKeys
+  bool past_is_compacted_ CONCLAVE_GUARDED_BY(mutex_) = false;  // so that listing reads the keys at `from` instead
   Listing listing_ CONCLAVE_GUARDED_BY(mutex_);                 // incomplete
   std::weak_ptr<PendingCall> call_ CONCLAVE_GUARDED_BY(mutex_);
   Loop::TimerId timer_ CONCLAVE_GUARDED_BY(mutex_) = 0;

@@ -50,6 +50,25 @@ TEST_F(Relist, ReadsNoValuesAtItsStart) {
   EXPECT_TRUE(keys_only);
 }
 
+// A watch can start at the compacted revision, although the state before that revision cannot be read.
+TEST_F(Relist, KnowsTheKeysWhenItStartsAtTheCompactedRevision) {
+  (void)writer.put("r/gone", "1").or_throw();
+  const auto from = writer.put("r/first", "1").or_throw().revision;
+  (void)writer.compact(from).or_throw();
+  auto watch = Watch::open(client, {.key = "r/", .prefix = true, .from = from, .relist = true}).or_throw();
+  EXPECT_EQ(told(watch.next({.timeout = 20s}).or_throw()), Told{"+r/first=1"});
+
+  proxy.black_hole(true);
+  proxy.kill_connections_silently();
+  (void)writer.del("r/gone").or_throw();
+  (void)writer.compact(writer.put("other", "1").or_throw().revision).or_throw();
+  proxy.black_hole(false);
+
+  const auto batch = watch.next({.timeout = 30s}).or_throw();
+  EXPECT_TRUE(batch.gap);
+  EXPECT_EQ(told(batch), Told{"-r/gone*"});
+}
+
 TEST_F(Relist, TellsTheDifferenceOfWhatWasCompactedWhileItWasAway) {
   for (const char* key : {"r/changed", "r/gone", "r/same"}) (void)writer.put(key, "1").or_throw();
   auto watch = Watch::open(client, {.key = "r/", .prefix = true, .relist = true}).or_throw();
