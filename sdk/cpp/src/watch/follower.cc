@@ -224,6 +224,7 @@ Result<bool> Follower::add_response(Result<Reply> reply) {
   RangeResult page = take_range(*reply, core_->keys());
   const bool more = std::exchange(page.more, false) && !page.kvs.empty();
   if (in_past_ && past_is_compacted_) {
+    std::erase_if(page.kvs, [last = reported_.front()](const KeyValue& kv) { return kv.create_revision > last; });
     for (KeyValue& kv : page.kvs) kv.mod_revision = {};  // the owner has not seen these versions yet
   }
   if (listing_.ranges.empty()) {
