@@ -18,6 +18,7 @@ LINKS = ("links",)
 QUORUM = ("quorum",)
 FAILOVER = ("failover",)
 MEMBERS = ("members", "cluster")  # with members that come and go, and so with more snapshots
+STALL_RULES = "server/member/stages/stall_rules.cc"
 
 TABLE = [
     # --- Elections
@@ -258,22 +259,22 @@ TABLE = [
     ]),
     # --- Stalls
     Mutation("stalled_store_keeps_leadership", "only a stalled log makes a leader transfer leadership", ("liveness",), [
-        ("server/member/stages/stall_monitor.cc", "worst >= options.stall_timeout() || ", ""),
+        (STALL_RULES, "unfit_to_lead = verdict.state >= StallState::kSlow;", "unfit_to_lead = log_is_slow(sample, options);"),
     ]),
     Mutation("stalled_member_keeps_clients", "a stalled member accepts clients", ("liveness",), [
-        ("server/member/stages/stall_monitor.cc", ".refuses_clients = outpaced", ".refuses_clients = false"),
+        ("server/member/stages/stall_monitor.cc", "refuses_clients_.store(refuses);", ""),
     ]),
     Mutation("background_stall_ignored", "stalls of background stages and of replication go unnoticed", ("liveness",), [
-        ("server/member/stages/stall_monitor.cc", "kBackgroundLenience = 5;", "kBackgroundLenience = 5000;"),
+        (STALL_RULES, "kBackgroundLenience = 5;", "kBackgroundLenience = 5000;"),
     ]),
     Mutation("transfer_to_equally_slow", "leadership moves although all members are slow", ("stalls",), [
-        ("server/member/stages/stall_monitor.cc", "static_cast<uint64_t>(recent / options.heartbeat_interval)", "0"),
+        (STALL_RULES, "  const bool outpaced =", "  verdict.pace.recent_delay_ticks = 0;\n  const bool outpaced ="),
     ]),
     Mutation("hanging_loop_trusts_peers", "a member whose Raft loop hangs compares itself with stale peer delays", ("stalls",), [
-        ("server/member/stages/stall_monitor.cc", "judge(all, loop_hangs || ", "judge(all, (loop_hangs && false) || "),
+        (STALL_RULES, "loop_hangs(sample, timeout) ||", "(loop_hangs(sample, timeout) && false) ||"),
     ]),
     Mutation("slow_checkpoints_forgotten", "equally slow stores take turns at looking stalled", ("stalls",), [
-        ("server/member/stages/stall_monitor.cc", "std::ranges::max(checkpoint_standstills_) / 2", "Time()"),
+        (STALL_RULES, "sample.checkpoint_standstill / 2", "sample.checkpoint_standstill * 0"),
     ]),
     # --- Leases
     Mutation("revoked_in_another_term", "what was decided on leases in an earlier term counts in a later one", CLUSTER, [

@@ -1,6 +1,5 @@
-// The `stall` stage: the one place that decides whether this member is stalled, and what follows from that. It only
-// samples counters, so it keeps running whichever other stage hangs. The rules are in
-// docs/reference/server-behavior.md, under "Stalled members".
+// The `stall` stage: samples how the member's work is delayed, and publishes what judge_stall() concludes. It only
+// reads counters, so it keeps running whichever other stage hangs.
 #pragma once
 
 #include <array>
@@ -18,6 +17,7 @@
 #include "member/runtime/stage.h"
 #include "member/runtime/stall.h"
 #include "member/stages/checkpoint_stage.h"
+#include "member/stages/stall_rules.h"
 #include "member/stages/work_timer.h"
 #include "metrics/registry.h"
 #include "raft/pace.h"
@@ -52,28 +52,10 @@ class StallMonitor final : public Stage {
   const char* name() const override { return "stall"; }
 
  private:
-  // One way in which work is delayed.
-  struct Delay {
-    enum class Kind : uint8_t {
-      kStandstill,            // of work that every request waits for
-      kBackgroundStandstill,  // of other work
-      kLag,                   // of work that still advances
-    };
-    Kind kind = Kind::kStandstill;
-    Stall::Part part = Stall::Part::kLog;
-    Time time{};
-    const Stage* stage = nullptr;  // if it concerns only that stage
-
-    Time weighted() const;  // comparable between kinds
-    std::string describe() const;
-  };
-
-  bool sample(const RaftStatus& raft);
+  StallSample sample(const RaftStatus& raft);
   void sample_checkpoint(Time standstill);
-  Time update_recent_delay(Time worst, bool finished_work);
-  std::vector<Delay> delays() const;
-  std::optional<Stall> judge(const std::vector<Delay>& delays, bool outpaced) const;
-  void publish(std::optional<Stall> stall);
+  std::vector<WorkDelay> delays() const;
+  void publish(StallState before);
 
   const Parts parts_;
   Time sampled_at_;
@@ -83,8 +65,7 @@ class StallMonitor final : public Stage {
   WorkTimer replication_;
   WorkTimer catch_up_;             // from the leader's commit to this member's apply
   std::vector<WorkTimer> stages_;  // one for each of Parts::all
-  Time recent_delay_{};
-  Time served_at_{};  // the last sample at which clients were accepted
+  StallVerdict verdict_;
   uint64_t checkpoints_ = 0;
   std::array<Time, 2> checkpoint_standstills_{};  // the longest of the last checkpoint, and of the one after it
 

@@ -202,7 +202,8 @@ Gate::Verdict Gate::decide(const http::CallInfo& info, const AccessPlan& plan, c
   if (!verdict.status) {
     // A stalled member may lack the caller's token or grant, and cannot catch up. Another member must decide.
     const auto stall = member_.stall();
-    if (stall && stall->refuses_clients) verdict.status = ::fail(Code::kUnavailable, stall->message);
+    if (stall && stall->state >= member::StallState::kRefusing)
+      verdict.status = ::fail(Code::kUnavailable, stall->message);
   }
   // A token suggests that authentication is enabled, even if this member has not applied that yet.
   verdict.doubtful = !verdict.status || (!state->enabled() && state->in_use() && !info.token.empty());

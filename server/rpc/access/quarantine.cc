@@ -57,7 +57,7 @@ void Quarantine::end_streams() {
 
 void Quarantine::end_streams(const member::Stall& stall) {
   needing_leader_.end(stall.message);
-  if (stall.lasting) others_.end(stall.message);
+  if (stall.state == member::StallState::kEvicting) others_.end(stall.message);
 }
 
 void Quarantine::OpenStreams::add(const std::shared_ptr<http::ServerStream>& stream) {

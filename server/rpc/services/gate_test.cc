@@ -121,7 +121,7 @@ TEST_F(GateTest, AMemberThatStallsWhileItCatchesUpSaysThatAWriteWasNotApplied) {
   handler = gate.wrap(method, [this](http::UnaryCall call) { started = std::move(call); });
   const auto caught = std::make_shared<Caught>();
   handler({std::make_unique<etcdserverpb::PutRequest>(), info("token"), {caught, 1}});
-  member.stalled = member::Stall{.message = "member is stalled", .refuses_clients = true};
+  member.stalled = member::Stall{.state = member::StallState::kRefusing, .message = "member is stalled"};
   catch_up();
   EXPECT_FALSE(started);
   EXPECT_EQ(caught->error.value().message, "etcdserver: not capable");

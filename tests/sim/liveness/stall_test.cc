@@ -46,9 +46,9 @@ TEST(Stall, ALeaderWhoseStoreHangsIsReplacedAndRecovers) {
   EXPECT_EQ(outcome_text(*in_flight), member::kErrorTimeout);
 
   scenario.run_for(5s);
-  EXPECT_FALSE(stall_of(scenario, old).lasting);
+  EXPECT_EQ(stall_of(scenario, old).state, member::StallState::kRefusing);
   scenario.run_for(2s);
-  EXPECT_TRUE(stall_of(scenario, old).lasting);
+  EXPECT_EQ(stall_of(scenario, old).state, member::StallState::kEvicting);
   scenario.run_for(48s);
   EXPECT_FALSE(scenario.member(old).serving());
   EXPECT_FALSE(stall_of(scenario, old).needs_restart);
@@ -215,7 +215,8 @@ TEST(Stall, SlowDisksEverywhereCauseNoElectionAndNoRefusal) {
       slow_all_syncs(scenario, sync);
       const auto disturbed = [&](size_t node) {
         const member::Stall stall = stall_of(scenario, node);
-        return stall.refuses_clients || stall.needs_restart || scenario.member(node).term() != term;
+        return stall.state >= member::StallState::kRefusing || stall.needs_restart ||
+               scenario.member(node).term() != term;
       };
       EXPECT_FALSE(write_until(scenario, leader, 120s, [&] { return disturbed(0) || disturbed(1) || disturbed(2); }))
           << sync.count() << " ms";
