@@ -94,6 +94,9 @@ endforeach()
 foreach(case follower reads)
   process_test(stall_${case} safeguards/stall ${case} ${stall_programs})
 endforeach()
+foreach(case election transfer steady health)
+  process_test(slow_quorum_${case} safeguards/slow_quorum ${case} ${server} $<TARGET_FILE:conclavectl> $<TARGET_FILE:stuck_disk>)
+endforeach()
 conclave_long_test(long_stall_huge_delete env PYTHONPATH=${here} ${python} ${here}/safeguards/stall_test.py huge_delete ${stall_programs})
 
 # Three real members under TSan: failover, leadership transfer and snapshot installation.

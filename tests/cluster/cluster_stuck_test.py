@@ -32,6 +32,10 @@ class Disk:
         with open(f"{self.prefix}.{what}", "x"):
             pass
 
+    def slow_down(self, milliseconds):
+        with open(f"{self.prefix}.slow", "w") as file:
+            file.truncate(milliseconds)
+
     def go_on(self):
         for what in ("syncs", "writes", "slow", "reads"):
             if os.path.exists(f"{self.prefix}.{what}"):

@@ -2,7 +2,8 @@
 // beginning of their names, `.syncs` holds up what waits for the disk, `.writes` also what changes a file. A byte is
 // added to `.waited` for each call that is held up. Reads go on, as they do out of the kernel's cache.
 // $STUCK_DISK_THREAD limits this to the threads of that name, and $STUCK_DISK_PATH to the files below that path.
-// While `.reads` exists, pread waits too. While `.slow` exists, each fsync and fdatasync takes 500 ms longer.
+// While `.reads` exists, pread waits too. While `.slow` exists, each fsync and fdatasync takes longer, by one
+// millisecond for each byte of that file.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -60,7 +61,11 @@ bool affects_file(int fd) {
 void stand_still(int fd, Call call) {
   if (!affects_this_thread() || !affects_file(fd)) return;
   const int error = errno;
-  if (call == Call::kSync && exists(names().slow)) ::poll(nullptr, 0, 500);
+  if (call == Call::kSync) {
+    std::error_code missing;
+    const auto milliseconds = std::filesystem::file_size(names().slow, missing);
+    if (!missing) ::poll(nullptr, 0, static_cast<int>(milliseconds));
+  }
   for (bool told = false; exists(names().writes) || (call != Call::kWrite && exists(names().syncs));) {
     if (!std::exchange(told, true)) tell(names().waited);
     ::poll(nullptr, 0, 1);

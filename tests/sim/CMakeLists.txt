@@ -5,7 +5,7 @@ target_include_directories(conclave_sim PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 conclave_library(sim_cluster
   SOURCES cluster.cc cluster_clients.cc cluster_faults.cc cluster_invariants.cc cluster_locks.cc
           cluster_membership.cc cluster_run.cc cluster_sessions.cc records.cc requests/requests.cc once/clients.cc
-          once/ledger.cc liveness/liveness.cc liveness/probe.cc
+          once/ledger.cc liveness/combined_faults.cc liveness/liveness.cc liveness/probe.cc
   DEPS sim history)
 conclave_test(sim_cluster_test SOURCES cluster_test.cc DEPS sim_cluster LABELS sim slow)
 conclave_test(sim_member_tests PER_FILE sim_ DEPS sim rpc LABELS sim
@@ -16,11 +16,12 @@ conclave_test(sim_scenario_tests PER_FILE sim_ DEPS sim_cluster LABELS sim
   SOURCES cut_points.cc scenario.cc watch_client.cc cut_points_test.cc parked_test.cc stranger_test.cc ${scenarios})
 if(CONCLAVE_TESTS)
   set_tests_properties(sim_cluster_test sim_damage_test PROPERTIES COST 900 LABELS "sim;slow")
-  # The two largest cases are tests of their own. All take every seed, because they assert what their seeds cover.
+  # The largest cases are tests of their own. All take every seed, because they assert what their seeds cover.
   set(linearizable Cluster.IsLinearizable*)
   set(liveness Cluster.AMajorityServes*)
-  set_tests_properties(sim_cluster_test PROPERTIES ENVIRONMENT "CONCLAVE_SAMPLE_STRIDE=1;GTEST_FILTER=-${linearizable}:${liveness}")
-  foreach(part linearizable liveness)
+  set(combined Cluster.AQuorumServes*)
+  set_tests_properties(sim_cluster_test PROPERTIES ENVIRONMENT "CONCLAVE_SAMPLE_STRIDE=1;GTEST_FILTER=-${linearizable}:${liveness}:${combined}")
+  foreach(part linearizable liveness combined)
     add_test(NAME sim_cluster_${part} COMMAND ${CONCLAVE_NICE} $<TARGET_FILE:sim_cluster_test> --gtest_filter=${${part}})
     set_tests_properties(sim_cluster_${part} PROPERTIES ${CONCLAVE_CPU_BOUND} TIMEOUT 600 LABELS "sim;slow"
       ENVIRONMENT CONCLAVE_SAMPLE_STRIDE=1 FAIL_REGULAR_EXPRESSION "Running 0 tests")

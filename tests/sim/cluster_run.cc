@@ -2,6 +2,7 @@
 
 #include "history/linearizability.h"
 #include "history/revision_check.h"
+#include "sim/liveness/combined_faults.h"
 #include "sim/liveness/liveness.h"
 
 namespace sim {
@@ -52,6 +53,7 @@ class Run {
     work();
     faults_.heal();
     if (options_.liveness) check_liveness();
+    if (options_.combined_faults) check_combined_faults();
     settle();
     if (!cluster_.stopped()) check();
     result_.faults = cluster_.faults();
@@ -143,6 +145,13 @@ class Run {
     if (!ready) return cluster_.fault("no leader before the liveness phase");
     liveness_.run([this] { act_as_a_client(); });
     result_.lasting_faults = liveness_.injected();
+  }
+
+  void check_combined_faults() {
+    settle();
+    if (cluster_.stopped()) return;
+    combined_faults_.run();
+    result_.lasting_faults = combined_faults_.injected();
   }
 
   // It then has to catch up, possibly from a faulty leader.
@@ -256,6 +265,7 @@ class Run {
   Membership membership_;
   Faults faults_;
   Liveness liveness_{cluster_};
+  CombinedFaults combined_faults_{cluster_};
   bool led_ = false;
   std::chrono::nanoseconds looked_{};
   std::chrono::nanoseconds leaderless_{};

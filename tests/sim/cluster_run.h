@@ -23,6 +23,7 @@ struct RunOptions {
   uint64_t steps_per_fault = 1500;
   std::optional<Faults::Kinds> faults = {};  // not set: as the seed decides
   bool liveness = false;                     // after these faults, a minority gets ones that do not heal
+  bool combined_faults = false;              // after these faults, a minority dies and any of the others get slow disks
 };
 
 struct RunResult {

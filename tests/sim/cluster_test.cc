@@ -148,6 +148,21 @@ TEST(Cluster, AMajorityServesBesideFaultsThatNeverHeal) {
   EXPECT_GT(injected["leader: apply stops"] + injected["leader: checkpoint stops"], 0U);
 }
 
+TEST(Cluster, AQuorumServesBesideADeadMinorityHoweverSlowItIs) {
+  std::map<std::string, uint64_t> injected;
+  for_seeds(1, [&](uint64_t seed) {
+    const RunOptions options{.seed = seed, .nodes = seed % 3 == 0 ? 5U : 3U, .steps = 2'000, .combined_faults = true};
+    const RunResult result = run_cluster(options);
+    expect_sound(options, result);
+    for (const std::string& fault : result.lasting_faults) ++injected[fault];
+  });
+  for (const auto& [fault, count] : injected) std::cout << count << " x " << fault << "\n";
+  if (setting("CONCLAVE_SIM_SEEDS", 0) == 1) return;
+  for (const char* fault : {"leader: dead", "leader: slow syncs", "leader: log hangs", "follower: slow syncs"}) {
+    EXPECT_GT(injected[fault], 0U) << fault;
+  }
+}
+
 // Seeds that exposed a bug in the server or in a checker. They run regardless of CONCLAVE_SIM_SEEDS.
 TEST(Cluster, RegressionSeeds) {
   for (const uint64_t seed : {6U, 24U, 48U, 95U, 189U, 221U, 276U, 284U, 1876U}) {

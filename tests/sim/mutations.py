@@ -48,6 +48,7 @@ SUITES = {
     "cluster": ("sim_cluster_test", "Cluster.IsLinearizable*", one_seed),
     "members": ("sim_cluster_test", "Cluster.MembersComeAndGo", one_seed),
     "liveness": ("sim_cluster_test", "Cluster.AMajorityServes*", one_seed),
+    "combined": ("sim_cluster_test", "Cluster.AQuorumServes*", one_seed),
     "stalls": ("sim_scenario_tests", "Stall.*", None),
     "store": ("store_fault_tests", "StoreFaults.*", None),
     "record": ("sim_scenario_tests", "EtcdRecord.WhoHearsNobody*", None),

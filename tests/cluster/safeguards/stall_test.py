@@ -194,7 +194,7 @@ def slow_everywhere():
         leader = cluster.leader()
         term = leader.status()["raftTerm"]
         for member in cluster:
-            member.disk.hold("slow")
+            member.disk.slow_down(500)
         write(leader, 1000, 100_000, threads=50, seconds=30)  # some wait for a checkpoint, which takes many syncs
         for member in cluster:
             assert member.status()["raftTerm"] == term and STALLED not in member.log(), member.log()

@@ -23,6 +23,8 @@ class Probe {
   void close_watch();  // before the member stops
   // The service that is delayed by more than `bound` at this moment; empty if there is none.
   std::string_view overdue(member::Time bound) const;
+  // The age of the newest write that its watch has delivered.
+  member::Time event_delay() const { return cluster_.clock.monotonic() - served_until_[kEvent]; }
 
  private:
   enum Service : uint8_t { kWrite, kRead, kEvent, kKeepalive, kExpiry, kServices };

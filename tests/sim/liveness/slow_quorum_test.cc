@@ -1,0 +1,127 @@
+// Elections and transfers that need the vote of a member with a slow disk.
+#include "sim/scenario.h"
+#include "sim/seeds.h"
+
+namespace sim::slow_quorum_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+void set_sync(Scenario& scenario, size_t node, std::chrono::microseconds time) {
+  scenario.cluster.node(node).machine->disk_speed.sync_min_us = time.count();
+}
+
+// Writes through `node` ten times a second, and calls `check` after each write.
+void write_for(Scenario& scenario, size_t node, member::Time time, const std::function<void()>& check) {
+  for (; time > 0s && !scenario.cluster.stopped() && !testing::Test::HasFailure(); time -= 100ms) {
+    scenario.ask(node, command::put("key", "value"));
+    scenario.run_for(100ms);
+    check();
+  }
+}
+
+// A bare quorum survives the leader, and one of its members is slow.
+void expect_an_election(const Scenario::Setup& setup, member::Time sync) {
+  Scenario scenario({.nodes = setup.nodes, .seed = setup.seed, .options = setup.options});
+  const size_t old = scenario.await_leader();
+  ASSERT_TRUE(scenario.await_equal());
+  const uint64_t term = scenario.member(old).term();
+  set_sync(scenario, scenario.follower(old, setup.seed % 2),
+           std::chrono::duration_cast<std::chrono::microseconds>(sync));
+  if (setup.nodes == 5) scenario.stop(scenario.follower(old, 3));
+  setup.seed % 4 < 2 ? scenario.stop(old) : scenario.power_off(old, MemoryDisk::Loss::kRandom);
+  // The vote and the term's first entry need one sync each. A split vote adds a round.
+  EXPECT_TRUE(scenario.until([&] { return scenario.ready_leader().has_value(); }, 6s + 4 * sync))
+      << setup.nodes << " members, " << sync / 1ms << " ms";
+  EXPECT_LE(scenario.member(scenario.await_leader()).term(), term + 3);
+}
+
+TEST(SlowQuorum, ElectsALeaderWithinAFewSyncs) {
+  for_seeds(3, [](uint64_t seed) {
+    for (const size_t nodes : {3, 5}) {
+      for (const member::Time sync : {1700ms, 2200ms, 30'000ms})
+        expect_an_election({.nodes = nodes, .seed = seed}, sync);
+    }
+  });
+}
+
+TEST(SlowQuorum, ElectsALeaderWithoutTheOptionPreVote) {
+  for_seeds(3, [](uint64_t seed) {
+    const auto options = [](member::Options& options) { options.pre_vote = false; };
+    for (const size_t nodes : {3, 5}) expect_an_election({.nodes = nodes, .seed = seed, .options = options}, 2200ms);
+  });
+}
+
+TEST(SlowQuorum, ALeaderWhoseVoteIsNeededStaysAndRenewsLeases) {
+  for (const auto sync : {2s, 20s}) {
+    Scenario scenario({});
+    const size_t leader = scenario.await_leader();
+    const size_t other = scenario.follower(leader);
+    scenario.must(leader, command::grant(1, 5));
+    ASSERT_TRUE(scenario.await_equal());
+    const uint64_t term = scenario.member(leader).term();
+    scenario.stop(scenario.follower(leader, 1));
+    set_sync(scenario, leader, sync);
+    auto renewed = scenario.keep_alive(other, 1);
+    write_for(scenario, other, 45s, [&] {
+      EXPECT_EQ(scenario.member(other).term(), term);
+      EXPECT_EQ(std::exchange(renewed, scenario.keep_alive(other, 1))->value_or(0).value_or(0), 5);
+    });
+  }
+}
+
+TEST(SlowQuorum, ALeaderWhoseStoreHangsStillVotesForItsSuccessor) {
+  Scenario scenario({});
+  const size_t old = scenario.await_leader();
+  const size_t other = scenario.follower(old);
+  ASSERT_TRUE(scenario.await_equal());
+  scenario.stop(scenario.follower(old, 1));
+  scenario.slow_down(old, "apply", Machine::kStopped);
+  write_for(scenario, other, 4s, [] {});
+  EXPECT_EQ(scenario.ready_leader(), other);
+}
+
+// The log has no work when it hangs, so only the store shows the fault.
+TEST(SlowQuorum, ALeaderWhoseIdleLogHangsTooStays) {
+  Scenario scenario({});
+  const size_t leader = scenario.await_leader();
+  const size_t other = scenario.follower(leader);
+  ASSERT_TRUE(scenario.await_equal());
+  scenario.stop(scenario.follower(leader, 1));
+  scenario.slow_down(leader, "apply", Machine::kStopped);
+  scenario.must(other, command::put("key", "value"));
+  scenario.slow_down(leader, "wal", Machine::kStopped);
+  EXPECT_FALSE(scenario.until(
+      [&] {
+        return scenario.member(other).term() != scenario.member(leader).term() || scenario.cluster.leader() != leader;
+      },
+      20s));
+}
+
+TEST(SlowQuorum, ALeaderWhoseDiskIsFullStaysIfItsVoteIsNeeded) {
+  Scenario scenario({});
+  const size_t leader = scenario.await_leader();
+  const size_t other = scenario.follower(leader);
+  ASSERT_TRUE(scenario.await_equal());
+  scenario.stop(scenario.follower(leader, 1));
+  scenario.disk(leader).inject(
+      {.operation = MemoryDisk::Operation::kWrite, .code = Code::kResourceExhausted, .repeat = true});
+  write_for(scenario, other, 10s, [&] { EXPECT_EQ(scenario.cluster.leader(), leader); });
+  EXPECT_TRUE(scenario.member(leader).state().out_of_space);
+}
+
+TEST(SlowQuorum, ASteadilySlowFollowerStaysStalledUntilItIsPrompt) {
+  Scenario scenario({});
+  const size_t leader = scenario.await_leader();
+  const size_t slow = scenario.follower(leader);
+  ASSERT_TRUE(scenario.await_equal());
+  set_sync(scenario, slow, 4s);
+  write_for(scenario, leader, 3500ms, [] {});
+  write_for(scenario, leader, 55s, [&] { EXPECT_FALSE(scenario.member(slow).serving()); });
+  set_sync(scenario, slow, 0s);
+  write_for(scenario, leader, 12s, [] {});
+  EXPECT_FALSE(scenario.member(slow).stall());
+}
+
+}  // namespace
+}  // namespace sim::slow_quorum_test
