@@ -1,4 +1,10 @@
 // Terms, votes and roles (paper, 5.2 and 5.4.1; dissertation, 4.2.3 and 9.6).
+//
+// An election takes the candidate's sync and then the voters', which can be longer than any timeout. It still ends,
+// because a later term cannot begin while a needed vote is being synced:
+//
+// - A member ignores pre-vote requests until its term and vote are durable. Its timeout starts then.
+// - A candidate whose timeout has passed asks for pre-votes, but keeps counting the votes of its current term.
 #include <algorithm>
 
 #include "base/check.h"
@@ -9,19 +15,7 @@ namespace raft {
 
 void Node::reset_election_timer() {
   ticks_ = 0;
-  const uint32_t sync = std::ranges::min(vote_sync_ticks_);
-  const uint32_t spread = config_.election_ticks + 4 * sync;
-  election_timeout_ticks_ = config_.election_ticks + 2 * sync + static_cast<uint32_t>(random_.next() % spread);
-}
-
-// An election takes the candidate's sync and then the voters'. On slow disks every attempt would time out, or collide
-// with the next one. A single slow sync does not count, because the disk may have recovered.
-void Node::vote_synced(uint64_t took_ticks) {
-  constexpr uint64_t kTimeoutsMax = 10;
-  if (leader_ != kNobody) return;
-  vote_sync_ticks_ = {vote_sync_ticks_[1],
-                      static_cast<uint32_t>(std::min(took_ticks, kTimeoutsMax * config_.election_ticks))};
-  if (std::ranges::min(vote_sync_ticks_) > 0) reset_election_timer();
+  election_timeout_ticks_ = config_.election_ticks + static_cast<uint32_t>(random_.next() % config_.election_ticks);
 }
 
 void Node::election_timed_out() {
@@ -30,7 +24,7 @@ void Node::election_timed_out() {
   reset_election_timer();
   if (!may_campaign()) {
     if (role_ == Role::kFollower) set_leader(kNobody);  // it is gone all the same
-  } else if (config_.pre_vote) {
+  } else if (config_.pre_vote || timeouts_without_leader_ > 1 || role_ == Role::kCandidate) {
     pre_campaign();
   } else {
     campaign(false);
@@ -40,12 +34,13 @@ void Node::election_timed_out() {
 // With a membership change that is committed but not applied, this member would count the votes of the wrong voters.
 // With a disk that takes nothing it could not become leader, and each further term of its own that it then asks votes
 // for would only depose somebody who can.
-bool Node::may_campaign() const {
+bool Node::may_campaign(bool chosen) const {
   if (role_ == Role::kLeader || !membership_.is_voter(config_.id)) return false;
-  const bool unfit = pace_.unfit_to_lead || is_barred(config_.id);
-  if (unfit && !is_alone() && timeouts_without_leader_ < kBarredTimeouts) return false;
+  const bool unfit = pace_.unfit_to_lead && !chosen;
+  const uint32_t timeouts_min = is_barred(config_.id) ? kBarredTimeouts : unfit ? kUnfitTimeouts : 0;
+  if (!is_alone() && timeouts_without_leader_ < timeouts_min) return false;
   if (term_ >= kTermMax) return false;  // nobody would listen to a later one
-  if (durable_term_ != term_) return false;
+  if (!is_vote_durable()) return false;
   for (uint64_t index = applied_ + 1; index <= commit_; ++index) {
     if (log_.at(index).type == EntryType::kMembership) return false;
   }
@@ -64,11 +59,11 @@ void Node::campaign_if_alone() {
 
 // Nothing is promised in this round: neither term nor vote changes, here or elsewhere.
 void Node::pre_campaign() {
-  role_ = Role::kPreCandidate;
+  if (role_ != Role::kCandidate) role_ = Role::kPreCandidate;
   set_leader(kNobody);
-  votes_ = {{config_.id, true}};
+  pre_votes_ = {{config_.id, true}};
   ask_for_votes(MessageType::kPreVote, false);
-  count_votes();
+  count_pre_votes();
 }
 
 void Node::campaign(bool forced) {
@@ -77,6 +72,7 @@ void Node::campaign(bool forced) {
   role_ = Role::kCandidate;
   set_leader(kNobody);
   votes_.clear();
+  pre_votes_.clear();
   await_result();
   reset_election_timer();
   ask_for_votes(MessageType::kVote, forced);  // its own vote counts when it is durable: persisted()
@@ -84,14 +80,14 @@ void Node::campaign(bool forced) {
 
 // Those that have not answered: most likely they still heard of the leader, a tick longer than this member did.
 void Node::ask_again_for_pre_votes() {
-  if (role_ == Role::kPreCandidate && ticks_ % config_.heartbeat_ticks == 0) {
+  if (!pre_votes_.empty() && ticks_ % config_.heartbeat_ticks == 0) {
     ask_for_votes(MessageType::kPreVote, false);
   }
 }
 
 void Node::ask_for_votes(MessageType type, bool forced) {
   for (const uint64_t voter : membership_.voters) {
-    if (voter != config_.id && !votes_.contains(voter)) ask_for_vote(voter, type, forced);
+    if (voter != config_.id && !pre_votes_.contains(voter)) ask_for_vote(voter, type, forced);
   }
 }
 
@@ -126,7 +122,7 @@ void Node::on_vote(const Message& message) {
 }
 
 void Node::on_pre_vote(const Message& message) {
-  if (ignores_poll(message)) return;
+  if (!is_vote_durable() || ignores_poll(message)) return;
   const bool could_vote = message.term > term_ || vote_ == message.from || (vote_ == kNobody && leader_ == kNobody);
   Message reply = reply_to(message, MessageType::kPreVoteResponse);
   reply.reject = !could_vote || !log_.is_outdated_by(message.log_index, message.log_term) || wins_tie_against(message);
@@ -143,34 +139,33 @@ void Node::on_vote_response(const Message& message) {
 }
 
 void Node::on_pre_vote_response(const Message& message) {
-  if (role_ != Role::kPreCandidate) return on_poll_response(message);
+  if (pre_votes_.empty()) return on_poll_response(message);
   if (!message.reject && message.term != term_ + 1) return;
-  votes_.try_emplace(message.from, !message.reject);
-  count_votes();
+  pre_votes_.try_emplace(message.from, !message.reject);
+  count_pre_votes();
+}
+
+Tally Node::tally_of(const std::map<uint64_t, bool>& votes) const {
+  size_t yes = 0;
+  size_t no = 0;
+  for (const auto& [voter, vote] : votes) {
+    if (membership_.is_voter(voter)) ++(vote ? yes : no);
+  }
+  if (early_ && membership_.is_voter(early_->suspect) && !votes.contains(early_->suspect)) ++no;
+  return tally(membership_.voters.size(), yes, no);
+}
+
+void Node::count_pre_votes() {
+  const Tally result = tally_of(pre_votes_);
+  if (result == Tally::kWon && may_campaign()) campaign(false);
+  if (result == Tally::kLost) withdraw();
 }
 
 void Node::count_votes() {
-  size_t yes = 0;
-  size_t no = 0;
-  for (const auto& [voter, vote] : votes_) {
-    if (membership_.is_voter(voter)) ++(vote ? yes : no);
-  }
-  if (early_ && membership_.is_voter(early_->suspect) && !votes_.contains(early_->suspect)) ++no;
-  switch (tally(membership_.voters.size(), yes, no)) {
-    case Tally::kOpen:
-      return;
-    case Tally::kWon:
-      if (role_ == Role::kPreCandidate) {
-        if (may_campaign()) campaign(false);
-      } else if (votes_.contains(config_.id)) {
-        // The others' votes may be heard of before the own one; persisted() counts again.
-        become_leader();
-      }
-      return;
-    case Tally::kLost:
-      withdraw();
-      return;
-  }
+  const Tally result = tally_of(votes_);
+  // The other votes may arrive before its own is durable; persisted() counts again.
+  if (result == Tally::kWon && votes_.contains(config_.id)) become_leader();
+  if (result == Tally::kLost) withdraw();
 }
 
 // Reads that another leader was asked for will not be answered.
@@ -181,10 +176,7 @@ void Node::set_leader(uint64_t leader) {
     leader_commit_ = 0;
     if (leader != kNobody) early_.reset();
   }
-  if (leader != kNobody) {
-    timeouts_without_leader_ = 0;
-    vote_sync_ticks_ = {};
-  }
+  if (leader != kNobody) timeouts_without_leader_ = 0;
   leader_ = leader;
   leader_heard_ = now_;
 }
@@ -210,6 +202,7 @@ void Node::become_follower(uint64_t term, uint64_t leader) {
   role_ = Role::kFollower;
   set_leader(leader);
   votes_.clear();
+  pre_votes_.clear();
   reset_election_timer();
 }
 
@@ -221,6 +214,7 @@ void Node::become_leader() {
   set_leader(config_.id);
   ticks_ = 0;
   votes_.clear();
+  pre_votes_.clear();
   offered_.reset();
   for (const auto* ids : {&membership_.voters, &membership_.learners}) {
     for (const uint64_t id : *ids) progress_[id] = Progress{.next = log_.last_index() + 1, .heard_tick = now_};

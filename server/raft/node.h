@@ -40,7 +40,6 @@
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -57,6 +56,7 @@
 #include "raft/message.h"
 #include "raft/pace.h"
 #include "raft/progress.h"
+#include "raft/quorum.h"
 #include "raft/read_index.h"
 #include "raft/ready.h"
 
@@ -102,7 +102,8 @@ class Node {
   void keep_for_lagging_members(uint64_t bytes) { lagging_bytes_max_ = bytes; }
   bool is_barred(uint64_t id) const { return std::ranges::find(barred_, id) != barred_.end(); }
   static constexpr uint32_t kBarredTimeouts = 5;
-  // Takes effect with the next tick. A member that is unfit to lead campaigns only when a barred one would.
+  static constexpr uint32_t kUnfitTimeouts = 2;  // after every other member's first
+  // Takes effect with the next tick. A member that is unfit to lead campaigns after kUnfitTimeouts without a leader.
   void set_pace(const Pace& pace) { pace_ = pace; }
 
   // Leader: a snapshot of the state after `index` can be fetched from here by `to`, of which snapshots_needed told.
@@ -179,7 +180,6 @@ class Node {
     uint64_t last_index;  // lowered when a conflict or a snapshot rewrites what was handed over
     uint64_t term;
     uint64_t vote;
-    uint64_t tick;  // when
   };
 
   struct Backlog {
@@ -217,9 +217,9 @@ class Node {
 
   // election.cc
   void reset_election_timer();
-  void vote_synced(uint64_t took_ticks);
+  bool is_vote_durable() const { return durable_term_ == term_ && durable_vote_ == vote_; }
   void election_timed_out();
-  bool may_campaign() const;
+  bool may_campaign(bool chosen = false) const;  // chosen: as the successor of a slower leader
   bool hears_of_leader() const;
   void pre_campaign();
   void campaign(bool forced);
@@ -227,6 +227,8 @@ class Node {
   void ask_again_for_pre_votes();
   void ask_for_votes(MessageType type, bool forced);
   void ask_for_vote(uint64_t voter, MessageType type, bool forced);
+  Tally tally_of(const std::map<uint64_t, bool>& votes) const;
+  void count_pre_votes();
   void count_votes();
   void become_follower(uint64_t term, uint64_t leader);
   void become_leader();
@@ -325,7 +327,8 @@ class Node {
   uint64_t acknowledged_ = 0;  // follower: to leader_ in this term: the logs agree through here
   uint32_t ticks_ = 0;         // since the last heartbeat sent (leader), heard of, or vote given
   uint32_t election_timeout_ticks_ = 0;
-  std::map<uint64_t, bool> votes_;         // candidates: answers by voter; its own (real) one once it is durable
+  std::map<uint64_t, bool> votes_;         // candidates: answers by voter; its own once it is durable
+  std::map<uint64_t, bool> pre_votes_;     // the same for the next term; empty unless it is asking for them
   std::map<uint64_t, Progress> progress_;  // leader: every member
   uint64_t uncommitted_bytes_ = 0;         // leader: of entries above commit
   uint64_t last_membership_ = 0;           // leader: index of the last membership entry that was not applied, or lower
@@ -341,7 +344,6 @@ class Node {
   std::vector<uint64_t> barred_;
   uint64_t lagging_bytes_max_ = 0;
   uint64_t timeouts_without_leader_ = 0;
-  std::array<uint32_t, 2> vote_sync_ticks_{};  // of the last two terms, since there was a leader
 
   std::optional<Backlog> backlog_;  // leader
   uint64_t backlog_bytes_max_ = 0;

@@ -58,7 +58,7 @@ void Node::take_persistent(Ready& ready) {
   }
   ready.batch = static_cast<BatchNumber>(next_batch_++);
   if (ready.snapshot) installing_ = ready.batch;
-  hand_overs_.push_back({ready.batch, handed_, handed_state_.term, handed_state_.vote, now_});
+  hand_overs_.push_back({ready.batch, handed_, handed_state_.term, handed_state_.vote});
 }
 
 void Node::take_committed(Ready& ready) {
@@ -73,7 +73,8 @@ void Node::persisted(BatchNumber batch) {
   while (!hand_overs_.empty() && hand_overs_.front().batch <= batch) {
     const HandOver& hand_over = hand_overs_.front();
     durable_ = std::max(durable_, hand_over.last_index);
-    if (hand_over.term != durable_term_) vote_synced(now_ - hand_over.tick);
+    const bool voted = hand_over.term != durable_term_ || hand_over.vote != durable_vote_;
+    if (voted && leader_ == kNobody) ticks_ = 0;
     durable_term_ = hand_over.term;
     durable_vote_ = hand_over.vote;
     persisted_ = hand_over.batch;
