@@ -198,6 +198,7 @@ void Node::become_follower(uint64_t term, uint64_t leader) {
     removed_at_ = 0;
     transfer_to_ = kNobody;
     last_successor_ = kNobody;
+    trial_.reset();
   }
   role_ = Role::kFollower;
   set_leader(leader);

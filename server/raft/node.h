@@ -187,6 +187,12 @@ class Node {
     uint64_t bytes_left = 0;
   };
 
+  // An empty entry with which an unfit leader measures how promptly a quorum syncs.
+  struct Trial {
+    uint64_t index = 0;
+    uint64_t tick = 0;  // when it was appended
+  };
+
   struct EarlyElection {
     uint64_t until = 0;            // tick
     uint64_t suspect = kNobody;    // the former leader, whose vote is not expected
@@ -278,9 +284,10 @@ class Node {
   // transfer.cc
   bool could_succeed(uint64_t voter) const;
   uint64_t best_successor(uint64_t match_min) const;
-  void begin_transfer(uint64_t to);
+  void begin_transfer(uint64_t to, uint64_t commit_ticks);
   void continue_transfer();
   void tick_transfer();
+  std::optional<uint64_t> try_commit();
   void on_timeout_now();
 
   // snapshot.cc
@@ -338,7 +345,8 @@ class Node {
   uint64_t removed_at_ = 0;  // leader: not 0: it is no voter any more, since this index
 
   uint64_t transfer_to_ = kNobody;  // leader
-  uint64_t transfer_began_ = 0;
+  uint64_t transfer_until_ = 0;     // tick
+  std::optional<Trial> trial_;
   uint64_t last_successor_ = kNobody;  // to whom a stuck disk made it hand over last; the next try is another one
 
   std::vector<uint64_t> barred_;

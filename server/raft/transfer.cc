@@ -14,13 +14,14 @@ Status Node::transfer_leadership(uint64_t to) {
     to = kNobody;
   }
   if (to == kNobody) return fail(Code::kFailedPrecondition, "etcdserver: bad leader transferee");
-  if (to != transfer_to_) begin_transfer(to);
+  if (to != transfer_to_) begin_transfer(to, 0);
   return {};
 }
 
-void Node::begin_transfer(uint64_t to) {
+// The successor syncs its last entries and then its vote, each possibly behind another sync.
+void Node::begin_transfer(uint64_t to, uint64_t commit_ticks) {
   transfer_to_ = to;
-  transfer_began_ = now_;
+  transfer_until_ = now_ + config_.election_ticks + 4 * commit_ticks;
   progress_.at(to).probe_sent = false;  // what it lacks goes out now
   continue_transfer();
 }
@@ -63,18 +64,37 @@ std::optional<uint64_t> Node::peer_delay_ticks() const {
 }
 
 void Node::tick_transfer() {
-  if (transfer_to_ != kNobody && now_ - transfer_began_ >= config_.election_ticks) transfer_to_ = kNobody;
-  if (transfer_to_ != kNobody || (!pace_.unfit_to_lead && !is_barred(config_.id))) return;
-  const uint64_t to = best_successor(commit_);
+  if (now_ >= transfer_until_) transfer_to_ = kNobody;
+  const bool barred = is_barred(config_.id);
+  if (transfer_to_ != kNobody || (!pace_.unfit_to_lead && !barred)) return;
+  const uint64_t to = best_successor(std::max(commit_, trial_ && !barred ? trial_->index : 0));
   if (to == kNobody) return;
   // If all members are slow, an election only adds to the delay.
-  if (!is_barred(config_.id) && !pace_.is_outpaced_by(progress_.at(to).delay_ticks)) return;
+  if (!barred && !pace_.is_outpaced_by(progress_.at(to).delay_ticks)) return;
+  const std::optional<uint64_t> commit_ticks = barred ? 0 : try_commit();
+  if (!commit_ticks) return;
   last_successor_ = to;
-  begin_transfer(to);
+  begin_transfer(to, *commit_ticks);
+}
+
+// No lease is renewed during an election, which takes a few syncs of a quorum, possibly with this member in it. So does
+// a commit. Returns the duration of one that has just ended, if it is short compared with the delay of this leader.
+std::optional<uint64_t> Node::try_commit() {
+  constexpr uint64_t kCommitsPerDelayMin = 10;
+  if (!trial_) {
+    append_own(EntryType::kCommand, std::make_shared<const Bytes>());
+    trial_ = {.index = log_.last_index(), .tick = now_};
+  }
+  if (commit_ < trial_->index) return std::nullopt;
+  const uint64_t took = now_ - trial_->tick - 1;  // whole ticks
+  trial_.reset();
+  if (took * kCommitsPerDelayMin > pace_.delay_ticks) return std::nullopt;
+  return took;
 }
 
 void Node::on_timeout_now() {
-  if (may_campaign()) campaign(true);
+  const bool outpaces_leader = Pace{.delay_ticks = leader_delay_ticks_}.is_outpaced_by(pace_.recent_delay_ticks);
+  if (may_campaign(outpaces_leader)) campaign(true);
 }
 
 }  // namespace raft

@@ -276,6 +276,12 @@ TABLE = [
     Mutation("slow_checkpoints_forgotten", "equally slow stores take turns at looking stalled", ("stalls",), [
         (STALL_RULES, "sample.checkpoint_standstill / 2", "sample.checkpoint_standstill * 0"),
     ]),
+    Mutation("pre_vote_while_syncing", "a member helps to end the term whose vote it is still syncing", ("combined",), [
+        ("server/raft/election.cc", "!is_vote_durable() || ignores_poll(message)", "ignores_poll(message)"),
+    ]),
+    Mutation("transfer_without_quorum", "a slow leader transfers leadership although its vote is needed", ("combined",), [
+        ("server/raft/transfer.cc", "barred ? 0 : try_commit();", "0;"),
+    ]),
     # --- Leases
     Mutation("revoked_in_another_term", "what was decided on leases in an earlier term counts in a later one", CLUSTER, [
         # A revocation is proposed in the term that decided it, unless the deadlines outlive their term.

@@ -227,10 +227,6 @@ void Loop::tick(Time now) {
 }
 
 void Loop::sweep(Time now) {
-  // A leader whose disk is full serves nobody: another one may have space.
-  if (leads() && parts_.failure.out_of_space() && node_.membership().voters.size() > 1) {
-    (void)node_.transfer_leadership(raft::kNobody);
-  }
   parked_.drop_given_up(now);  // first: of these it is known that they do not happen
   parts_.waiters.expire(now);
   forward_.expire(now);

@@ -90,7 +90,7 @@ std::optional<Stall> find_stall(const StallSample& sample, bool outpaced, Time t
 StallVerdict judge_stall(const StallVerdict& before, const StallSample& sample, const Options& options) {
   const Time timeout = options.stall_timeout();
   const auto ticks = [&](Time time) { return static_cast<uint64_t>(time / options.heartbeat_interval); };
-  Time worst{};
+  Time worst = sample.out_of_space ? timeout : Time();  // another member may have space
   for (const WorkDelay& delay : sample.delays) worst = std::max(worst, weighted(delay));
 
   StallVerdict verdict = before;

@@ -69,6 +69,7 @@ TEST(StallRules, NamesTheStateAfterEachPhase) {
       {"without a peer", {{kLogHangs, 100s, kStalled, kNoPeer}, {kIdle, 100ms, kPrompt, kNoPeer}}},
       {"beside an equally slow peer", {{kLogHangs, 6s, kStalled, 20}, {kIdle, 100ms, kPrompt, 20}}},
       {"three times as slow as a peer", {{kLogHangs, 6100ms, kRefusing, 20}}},
+      {"a full disk", {{kIdle, 100ms, kSlow, 0, true}, {kIdle, 100ms, kPrompt}}},
       {"a hanging Raft loop", {{kLoopHangs, 3s, kRefusing, 1000}}},
       {"background work", {{kSnapshotHangs, 14s, kPrompt}, {kSnapshotHangs, 15s, kRefusing}}},
       {"replication", {{kNoEntries, 14s, kPrompt}, {kNoEntries, 15s, kRefusing}}},
