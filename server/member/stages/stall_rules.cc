@@ -23,6 +23,10 @@ constexpr double kFadeTimeoutsAfterWork = 0.5;
 constexpr double kFadeTimeoutsWithoutWork = 8;
 // Limits how long a past stall can keep a member from replacing a leader.
 constexpr int kRememberedTimeoutsMax = 2;
+// A refusing member resumes once it has been prompt for one timeout. That doubles, up to three times, if it does not
+// last for this long.
+constexpr int kRelapseTimeouts = 20;
+constexpr int kRelapsesMax = 3;
 
 // Makes delays of different kinds comparable.
 Time weighted(const WorkDelay& delay) {
@@ -85,6 +89,13 @@ std::optional<Stall> find_stall(const StallSample& sample, bool outpaced, Time t
   return stall;
 }
 
+// The comparison of two recent delays cannot favor both members, so some member always keeps its clients.
+bool is_recovering(const StallVerdict& verdict, const StallSample& sample, const Options& options) {
+  const raft::Pace recent{.delay_ticks = static_cast<uint64_t>(verdict.recent_delay / options.heartbeat_interval)};
+  return sample.now - verdict.delayed_at < options.stall_timeout() * (1 << verdict.relapses) &&
+         sample.peer_delay_ticks && recent.is_outpaced_by(*sample.peer_delay_ticks);
+}
+
 }  // namespace
 
 StallVerdict judge_stall(const StallVerdict& before, const StallSample& sample, const Options& options) {
@@ -101,15 +112,26 @@ StallVerdict judge_stall(const StallVerdict& before, const StallSample& sample, 
       loop_hangs(sample, timeout) || (sample.peer_delay_ticks && verdict.pace.is_outpaced_by(*sample.peer_delay_ticks));
   verdict.stall = find_stall(sample, outpaced, timeout);
 
-  if (verdict.stall && outpaced) {
-    const bool evicts = sample.now - before.served_at >= kEvictTimeouts * timeout;
-    verdict.state = evicts ? StallState::kEvicting : StallState::kRefusing;
+  const bool prompt = worst < timeout / 3;
+  if (!prompt) verdict.delayed_at = sample.now;
+  const bool refused = before.state >= StallState::kRefusing;
+  const bool recovering = refused && is_recovering(verdict, sample, options);
+  if (recovering && !verdict.stall) {
+    const Stall::Part part = before.stall.value_or(Stall{}).part;
+    verdict.stall = Stall{.part = part, .message = "member is stalled: " + subject_of(part) + " was slow recently"};
+  }
+
+  if (recovering || (verdict.stall && outpaced)) {
+    const bool lasts = !prompt && sample.now - before.served_at >= kEvictTimeouts * timeout;
+    verdict.state = lasts ? StallState::kEvicting : std::max(before.state, StallState::kRefusing);
   } else if (verdict.stall) {
     verdict.state = StallState::kStalled;
   } else {
     verdict.state = worst >= timeout || log_is_slow(sample, options) ? StallState::kSlow : StallState::kPrompt;
   }
-  if (verdict.state < StallState::kRefusing) verdict.served_at = sample.now;
+  (verdict.state < StallState::kRefusing ? verdict.served_at : verdict.refused_at) = sample.now;
+  if (refused && !verdict.stall) verdict.relapses = std::min(before.relapses + 1, kRelapsesMax);
+  if (sample.now - verdict.refused_at >= kRelapseTimeouts * timeout) verdict.relapses = 0;
   if (verdict.stall) verdict.stall->state = verdict.state;
   verdict.pace.unfit_to_lead = verdict.state >= StallState::kSlow;
   return verdict;

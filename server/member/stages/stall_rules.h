@@ -43,7 +43,10 @@ struct StallVerdict {
 
   // What the next verdict needs to know of earlier samples.
   Time recent_delay{};
-  Time served_at{};  // the last sample below kRefusing
+  Time served_at{};   // the last sample below kRefusing
+  Time refused_at{};  // the last one from kRefusing on
+  Time delayed_at{};  // the last one that was not prompt
+  int relapses = 0;   // recoveries that did not last
 };
 
 // Returns the verdict that follows `before`, which is default-constructed for the first sample.

@@ -66,6 +66,23 @@ TEST(StallRules, NamesTheStateAfterEachPhase) {
       {"a hanging store", {{kStoreHangs, 3s, kRefusing}}},
       {"shortly before the eviction", {{kLogHangs, 8800ms, kRefusing}}},
       {"a lasting hang", {{kLogHangs, 9s, kEvicting}}},
+      {"one hang", {{kLogHangs, 7s, kRefusing}, {kIdle, 2900ms, kRefusing}, {kIdle, 100ms, kPrompt}}},
+      {"after an eviction", {{kLogHangs, 9s, kEvicting}, {kIdle, 2900ms, kEvicting}, {kIdle, 100ms, kPrompt}}},
+      {"steadily slow syncs",
+       {{kLogHangs, 4s, kRefusing},
+        {kLogHangs, 4s, kRefusing},
+        {kLogHangs, 2s, kEvicting},
+        {kLogHangs, 100ms, kEvicting}}},
+      {"a relapse",
+       {{kLogHangs, 4s, kRefusing},
+        {kIdle, 50s, kPrompt},
+        {kLogHangs, 4s, kRefusing},
+        {kIdle, 5900ms, kRefusing},
+        {kIdle, 100ms, kPrompt}}},
+      {"two unrelated hangs",
+       {{kLogHangs, 4s, kRefusing}, {kIdle, 70s, kPrompt}, {kLogHangs, 4s, kRefusing}, {kIdle, 3s, kPrompt}}},
+      {"the peer slows down too", {{kLogHangs, 4s, kRefusing}, {kIdle, 100ms, kPrompt, 20}}},
+      {"the peer is lost", {{kLogHangs, 4s, kRefusing}, {kIdle, 100ms, kPrompt, kNoPeer}}},
       {"without a peer", {{kLogHangs, 100s, kStalled, kNoPeer}, {kIdle, 100ms, kPrompt, kNoPeer}}},
       {"beside an equally slow peer", {{kLogHangs, 6s, kStalled, 20}, {kIdle, 100ms, kPrompt, 20}}},
       {"three times as slow as a peer", {{kLogHangs, 6100ms, kRefusing, 20}}},
@@ -101,6 +118,9 @@ TEST(StallRules, DescribesTheStall) {
     EXPECT_EQ(stall.message, "member is stalled: " + row.message);
     EXPECT_EQ(stall.needs_restart, row.needs_restart) << row.message;
   }
+  const Stall recovering = play({{kStoreHangs, 60s, kEvicting}, {kIdle, 1s, kEvicting}}).stall.value_or(Stall{});
+  EXPECT_EQ(recovering.message, "member is stalled: the store was slow recently");
+  EXPECT_FALSE(recovering.needs_restart);
 }
 
 }  // namespace
