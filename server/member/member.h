@@ -113,7 +113,8 @@ class Member {
     size_t proposals_waiting = 0;
     bool ready = false;  // has a leader and serves clients
     bool is_learner = false;
-    bool out_of_space = false;  // a disk is full: writes are rejected until there is space
+    bool out_of_space = false;     // a disk is full: writes are rejected until there is space
+    bool commits_stalled = false;  // entries have waited for a quorum for a stall timeout
     Integrity integrity;
   };
   virtual State state() const = 0;

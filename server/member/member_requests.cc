@@ -160,6 +160,7 @@ Member::State MemberOf::state() const {
   state.keys = active_.key_count();
   state.proposals_waiting = waiters_.size();
   state.out_of_space = failure_.out_of_space();
+  state.commits_stalled = stall_monitor_->commits_stalled();
   state.is_learner = state.raft.is_learner;
   state.integrity = hash_check_->integrity();
   state.ready = !failure_.failed() && announced_.load() && state.raft.leader != raft::kNobody &&

@@ -56,6 +56,7 @@ Time StallMonitor::step() {
   verdict_ = judge_stall(verdict_, sample(parts_.raft()), options);
   parts_.set_pace(verdict_.pace);
   publish(state);
+  commits_stalled_.store(commits_.standstill(now_) >= options.stall_timeout());
   return sampled_at_ + options.heartbeat_interval;
 }
 
@@ -66,6 +67,7 @@ StallSample StallMonitor::sample(const RaftStatus& raft) {
   const bool synced = log_.add(now_, {raft.batches_submitted, raft.batches_synced, full ? 0 : of_log});
   const bool applied = store_.add(now_, {raft.submitted_index, raft.applied_index, full ? 0 : of_store});
   replication_.add(now_, {raft.leader_commit_index, raft.commit_index, progress_of(parts_.snapshots)});
+  commits_.add(now_, {raft.last_index, raft.commit_index});
   catch_up_.add(now_, {raft.leader_commit_index, raft.applied_index});
   for (size_t i = 0; i < stages_.size(); ++i) {
     Stage& stage = *parts_.all[i];

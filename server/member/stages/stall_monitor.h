@@ -47,6 +47,8 @@ class StallMonitor final : public Stage {
   // Any thread.
   std::optional<Stall> stall() const;
   Status serving() const;  // kUnavailable while the member refuses clients; cheap
+  // No entry has committed for a stall timeout although some wait. The cause may be in other members.
+  bool commits_stalled() const { return commits_stalled_.load(); }
 
   Time step() override;
   const char* name() const override { return "stall"; }
@@ -63,6 +65,7 @@ class StallMonitor final : public Stage {
   WorkTimer log_;
   WorkTimer store_;
   WorkTimer replication_;
+  WorkTimer commits_;
   WorkTimer catch_up_;             // from the leader's commit to this member's apply
   std::vector<WorkTimer> stages_;  // one for each of Parts::all
   StallVerdict verdict_;
@@ -70,6 +73,7 @@ class StallMonitor final : public Stage {
   std::array<Time, 2> checkpoint_standstills_{};  // the longest of the last checkpoint, and of the one after it
 
   std::atomic<bool> refuses_clients_{false};
+  std::atomic<bool> commits_stalled_{false};
   mutable Mutex mutex_;
   std::optional<Stall> stall_ GUARDED_BY(mutex_);
 };

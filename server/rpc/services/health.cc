@@ -156,6 +156,10 @@ void health(Context& context, const http::PlainRequest& request, http::PlainRepl
   if (!serializable && context.member.state().raft.leader == raft::kNobody) {
     return answer_health(context, reply, "RAFT NO LEADER");
   }
+  // Not in /readyz: this member may be the last one through which leases are renewed.
+  if (!serializable && context.member.state().commits_stalled && !context.member.stall()) {
+    return answer_health(context, reply, "writes do not commit: a quorum of the members does not sync its Raft log");
+  }
   const auto shared = std::make_shared<http::PlainReply>(std::move(reply));
   const auto verdict = [&context, shared](const std::string& failure) {
     answer_health(context, *shared, failure.empty() ? "" : "RANGE ERROR:" + failure);
