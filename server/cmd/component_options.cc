@@ -56,7 +56,6 @@ member::Options member_options(const config::Options& from) {
   to.bootstrap_flags_omitted = omits_bootstrap_flags(from);
   to.strict_reconfig_check = from.strict_reconfig_check;
   to.max_learners = from.max_learners;
-  to.pre_vote = from.pre_vote;
   to.heartbeat_interval = from.heartbeat_interval;
   to.election_timeout = from.election_timeout;
   to.snapshot_count = from.snapshot_count;

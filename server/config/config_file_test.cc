@@ -42,7 +42,7 @@ listen-peer-urls: https://127.0.0.1:3
 discovery-fallback: proxy
 proxy: 'off'
 proxy-dial-timeout: 1000
-pre-vote: No
+strict-reconfig-check: No
 client-transport-security: &tls
   cert-file: c
   key-file: k
@@ -72,7 +72,7 @@ backup-dir: /backups
   EXPECT_EQ(read.quota_backend_bytes, int64_t{8} << 30);
   EXPECT_EQ(read.snapshot_count, 50'000U);
   EXPECT_EQ(join(read.listen_client_urls), "https://127.0.0.1:1,https://127.0.0.1:2");
-  EXPECT_FALSE(read.pre_vote);
+  EXPECT_FALSE(read.strict_reconfig_check);
   EXPECT_EQ(read.cert_file + read.key_file + read.trusted_ca_file, "ckca");
   EXPECT_EQ(read.peer_cert_file + read.peer_key_file + read.peer_trusted_ca_file, "pckca");
   EXPECT_TRUE(read.client_cert_auth && read.peer_client_cert_auth && read.peer_skip_client_san_verification);

@@ -10,6 +10,7 @@ using Kind = Flag::Kind;
 
 constexpr std::string_view kElection =
     "a starting member waits one to two election timeouts for a leader; a single member does not wait";
+constexpr std::string_view kPreVote = "the pre-vote phase is always on, because elections on slow disks need it";
 constexpr std::string_view kCatchUp =
     "log entries are retained for a lagging member while it catches up, within fixed limits";
 constexpr std::string_view kPeerTimes = "peer connections use built-in timeouts";
@@ -61,6 +62,7 @@ Flag missing(std::string_view name, Kind kind, std::string_view advice, std::str
 std::vector<Flag> make_flags_of_others() {
   return {
       no_effect("initial-election-tick-advance", Kind::kSwitch, kElection),
+      no_effect("pre-vote", Kind::kSwitch, kPreVote),
       no_effect("snapshot-catchup-entries", Kind::kNumber, kCatchUp),
       no_effect("raft-read-timeout", Kind::kDuration, kPeerTimes),
       no_effect("raft-write-timeout", Kind::kDuration, kPeerTimes),

@@ -84,7 +84,6 @@ struct Options {
   bool force_new_cluster = false;  // the members in the data folder are forgotten, all but this one
   bool accept_moved_data_dir = false;
   bool strict_reconfig_check = true;  // changes of the members that could cost the quorum are refused
-  bool pre_vote = true;
   uint32_t max_learners = 1;
 
   std::chrono::milliseconds heartbeat_interval{100};

@@ -36,7 +36,6 @@ TEST(Parse, DefaultsAreEtcds) {
   EXPECT_EQ(made.initial_cluster_token, "etcd-cluster");
   EXPECT_FALSE(made.force_new_cluster);
   EXPECT_TRUE(made.strict_reconfig_check);
-  EXPECT_TRUE(made.pre_vote);
   EXPECT_EQ(made.heartbeat_interval, 100ms);
   EXPECT_EQ(made.election_timeout, 1000ms);
   EXPECT_EQ(made.snapshot_count, 10'000u);
@@ -69,7 +68,7 @@ TEST(Parse, SwitchesTakeNoNextArgument) {
   EXPECT_TRUE(options({"--force-new-cluster"}).force_new_cluster);
   EXPECT_FALSE(options({"--force-new-cluster=0"}).force_new_cluster);
   EXPECT_FALSE(options({"--strict-reconfig-check=false"}).strict_reconfig_check);
-  EXPECT_FALSE(options({}, {"ETCD_PRE_VOTE=false"}).pre_vote);
+  EXPECT_FALSE(options({}, {"ETCD_STRICT_RECONFIG_CHECK=false"}).strict_reconfig_check);
   EXPECT_TRUE(parse({"--pre-vote"}));
   EXPECT_TRUE(parse({"--pre-vote=true"}));
   EXPECT_TRUE(parse({"-pre-vote=F"}));

@@ -20,7 +20,6 @@ raft::Config raft_config(const Options& options, uint64_t id) {
   config.id = id;
   config.heartbeat_ticks = 1;
   config.election_ticks = static_cast<uint32_t>(options.election_timeout / options.heartbeat_interval);
-  config.pre_vote = options.pre_vote;
   config.kept_for_catching_up.bytes_max = options.log_memory_bytes;
   return config;
 }

@@ -16,7 +16,8 @@ struct Config {
   uint64_t id = kNobody;
   uint32_t election_ticks = 10;  // a follower waits between this and twice this for its leader
   uint32_t heartbeat_ticks = 1;  // below election_ticks
-  bool pre_vote = true;          // ask whether an election could be won before beginning a term (dissertation, 9.6)
+  // Asks whether an election could be won before beginning a term (dissertation, 9.6). Only tests turn this off.
+  bool pre_vote = true;
 
   uint64_t uncommitted_bytes_max = 64 << 20;  // of proposals that are not committed yet; then propose is refused
   // Between applied and commit: then propose is refused (etcd has the same), and no more is handed to apply (but one

@@ -5,6 +5,8 @@
 //
 // - A member ignores pre-vote requests until its term and vote are durable. Its timeout starts then.
 // - A candidate whose timeout has passed asks for pre-votes, but keeps counting the votes of its current term.
+// - A member that grants a pre-vote stops asking until its next timeout. Otherwise two members that wait for the same
+//   slow voter would campaign together each time, and split the vote.
 #include <algorithm>
 
 #include "base/check.h"
@@ -24,7 +26,7 @@ void Node::election_timed_out() {
   reset_election_timer();
   if (!may_campaign()) {
     if (role_ == Role::kFollower) set_leader(kNobody);  // it is gone all the same
-  } else if (config_.pre_vote || timeouts_without_leader_ > 1 || role_ == Role::kCandidate) {
+  } else if (config_.pre_vote) {
     pre_campaign();
   } else {
     campaign(false);
@@ -129,6 +131,10 @@ void Node::on_pre_vote(const Message& message) {
   if (!reply.reject) reply.term = message.term;  // so that the asking member does not take it for an old one
   const bool granted = !reply.reject;
   messages_now_.push_back(std::move(reply));
+  if (granted && message.term > term_) {
+    pre_votes_.clear();
+    if (role_ == Role::kPreCandidate) role_ = Role::kFollower;
+  }
   answered_poll(message, granted);
 }
 

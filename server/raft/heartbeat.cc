@@ -27,15 +27,16 @@ Status Node::on_heartbeat(const Message& message) {
   reply.hint_index = acknowledged_durably();
   reply.hint_term = pace_.recent_delay_ticks;
   reply.commit = commit_;
-  auto& queue = durable_term_ == term_ ? messages_now_ : messages_after_sync_;
-  queue.push_back(std::move(reply));
+  // It does not wait for the term's sync, so that a member whose log hangs still confirms a new leader. That only says
+  // that this member has not voted in a later term.
+  messages_now_.push_back(std::move(reply));
   return {};
 }
 
 // What append responses have said or would say by now: some of them may be lost. A snapshot is durable only when its
 // hand-over is, although the log begins with it before.
 uint64_t Node::acknowledged_durably() const {
-  if (installed_unhanded_ || installing_ > persisted_) return 0;
+  if (durable_term_ != term_ || installed_unhanded_ || installing_ > persisted_) return 0;
   return std::min(acknowledged_, durable_);
 }
 

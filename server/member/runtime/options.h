@@ -45,7 +45,6 @@ struct Options {
   bool bootstrap_flags_omitted = false;        // `peer_urls` is only a default, and does not say where the member runs
   bool strict_reconfig_check = true;
   uint32_t max_learners = 1;
-  bool pre_vote = true;
 
   std::chrono::milliseconds heartbeat_interval{100};
   std::chrono::milliseconds election_timeout{1000};

@@ -10,10 +10,8 @@ class Failover : public testing::Test {
   static constexpr int64_t kLease = 7;
   static constexpr std::chrono::milliseconds kHeartbeat{100};
 
-  void begin(size_t nodes, uint64_t seed, bool pre_vote = true) {
-    scenario.emplace(Scenario::Setup{.nodes = nodes, .seed = seed, .options = [pre_vote](member::Options& options) {
-                                       options.pre_vote = pre_vote;
-                                     }});
+  void begin(size_t nodes, uint64_t seed) {
+    scenario.emplace(Scenario::Setup{.nodes = nodes, .seed = seed});
     leader = scenario->await_leader();
     survivor = scenario->follower(leader);
     scenario->must(leader, command::grant(kLease, 60));
@@ -45,7 +43,7 @@ TEST_F(Failover, RequestsAroundACrashFinishWithoutATimeout) {
   for (uint64_t seed = 1; seed <= 24; ++seed) {
     SCOPED_TRACE(seed);
     const size_t nodes = seed % 8 == 0 ? 7 : seed % 4 == 0 ? 5 : 3;
-    begin(nodes, seed, seed % 3 != 0);
+    begin(nodes, seed);
     const auto write = scenario->ask(survivor, command::put("during", "x"));
     const auto read = scenario->read(survivor, "before");
     const auto renewal = scenario->keep_alive(survivor, kLease);
@@ -78,37 +76,32 @@ TEST_F(Failover, APowerLossTakesTheElectionTimeout) {
 }
 
 TEST_F(Failover, ALinkThatIsResetRepeatedlyCausesNoElectionAndFailsNoRequest) {
-  for (const bool pre_vote : {true, false}) {
-    begin(3, 2, pre_vote);
-    // Until then, the leader's next entry may be a member's announcement instead of the put.
-    for (size_t node = 0; node < 3; ++node) {
-      ASSERT_TRUE(scenario->until([&] { return scenario->member(node).state().ready; }));
-    }
-    for (uint64_t round = 0; round < 20; ++round) {
-      const std::string key = "k" + std::to_string(round);
-      const uint64_t last_index = scenario->member(leader).state().raft.last_index;
-      const auto accepted = scenario->ask(survivor, command::put(key, "x"));
-      ASSERT_TRUE(scenario->until([&] { return scenario->member(leader).state().raft.last_index > last_index; }));
-      const auto read = scenario->read(survivor, "before");
-      take_steps(round);
-      reset(leader, survivor);
-      const auto unsent = scenario->ask(survivor, command::put(key, "y"));
-      const auto renewal = scenario->keep_alive(survivor, kLease);
-      scenario->run_for(5 * kHeartbeat);
-      for (const std::string& result : {outcome(accepted), outcome(read), outcome(unsent), outcome(renewal)}) {
-        EXPECT_EQ(result, "done") << round;
-      }
-    }
-    for (int round = 0; round < 300; ++round) {
-      reset(leader, survivor);
-      scenario->run_for(kHeartbeat / (1 + round % 20));
-      // run_for() tends to end just after a heartbeat is sent, so the resets can drop all of them for an election
-      // timeout. Only pre-votes keep that from starting an election.
-      if (!pre_vote && round % 4 == 3) scenario->run_for(2 * kHeartbeat);
-    }
-    EXPECT_EQ(scenario->await_leader(), leader);
-    EXPECT_EQ(scenario->member(survivor).term(), term);
+  begin(3, 2);
+  // Until then, the leader's next entry may be a member's announcement instead of the put.
+  for (size_t node = 0; node < 3; ++node) {
+    ASSERT_TRUE(scenario->until([&] { return scenario->member(node).state().ready; }));
   }
+  for (uint64_t round = 0; round < 20; ++round) {
+    const std::string key = "k" + std::to_string(round);
+    const uint64_t last_index = scenario->member(leader).state().raft.last_index;
+    const auto accepted = scenario->ask(survivor, command::put(key, "x"));
+    ASSERT_TRUE(scenario->until([&] { return scenario->member(leader).state().raft.last_index > last_index; }));
+    const auto read = scenario->read(survivor, "before");
+    take_steps(round);
+    reset(leader, survivor);
+    const auto unsent = scenario->ask(survivor, command::put(key, "y"));
+    const auto renewal = scenario->keep_alive(survivor, kLease);
+    scenario->run_for(5 * kHeartbeat);
+    for (const std::string& result : {outcome(accepted), outcome(read), outcome(unsent), outcome(renewal)}) {
+      EXPECT_EQ(result, "done") << round;
+    }
+  }
+  for (int round = 0; round < 300; ++round) {
+    reset(leader, survivor);
+    scenario->run_for(kHeartbeat / (1 + round % 20));
+  }
+  EXPECT_EQ(scenario->await_leader(), leader);
+  EXPECT_EQ(scenario->member(survivor).term(), term);
 }
 
 TEST_F(Failover, ARestartedFollowerCausesNoElection) {

@@ -21,34 +21,25 @@ void write_for(Scenario& scenario, size_t node, member::Time time, const std::fu
 }
 
 // A bare quorum survives the leader, and one of its members is slow.
-void expect_an_election(const Scenario::Setup& setup, member::Time sync) {
-  Scenario scenario({.nodes = setup.nodes, .seed = setup.seed, .options = setup.options});
+void expect_an_election(size_t nodes, uint64_t seed, std::chrono::milliseconds sync) {
+  Scenario scenario({.nodes = nodes, .seed = seed});
   const size_t old = scenario.await_leader();
   ASSERT_TRUE(scenario.await_equal());
   const uint64_t term = scenario.member(old).term();
-  set_sync(scenario, scenario.follower(old, setup.seed % 2),
-           std::chrono::duration_cast<std::chrono::microseconds>(sync));
-  if (setup.nodes == 5) scenario.stop(scenario.follower(old, 3));
-  setup.seed % 4 < 2 ? scenario.stop(old) : scenario.power_off(old, MemoryDisk::Loss::kRandom);
+  set_sync(scenario, scenario.follower(old, seed % 2), sync);
+  if (nodes == 5) scenario.stop(scenario.follower(old, 3));
+  seed % 4 < 2 ? scenario.stop(old) : scenario.power_off(old, MemoryDisk::Loss::kRandom);
   // The vote and the term's first entry need one sync each. A split vote adds a round.
-  EXPECT_TRUE(scenario.until([&] { return scenario.ready_leader().has_value(); }, 6s + 4 * sync))
-      << setup.nodes << " members, " << sync / 1ms << " ms";
+  ASSERT_TRUE(scenario.until([&] { return scenario.ready_leader().has_value(); }, 6s + 4 * sync))
+      << nodes << " members, " << sync / 1ms << " ms";
   EXPECT_LE(scenario.member(scenario.await_leader()).term(), term + 3);
 }
 
 TEST(SlowQuorum, ElectsALeaderWithinAFewSyncs) {
   for_seeds(3, [](uint64_t seed) {
     for (const size_t nodes : {3, 5}) {
-      for (const member::Time sync : {1700ms, 2200ms, 30'000ms})
-        expect_an_election({.nodes = nodes, .seed = seed}, sync);
+      for (const auto sync : {1700ms, 2200ms, 30'000ms}) expect_an_election(nodes, seed, sync);
     }
-  });
-}
-
-TEST(SlowQuorum, ElectsALeaderWithoutTheOptionPreVote) {
-  for_seeds(3, [](uint64_t seed) {
-    const auto options = [](member::Options& options) { options.pre_vote = false; };
-    for (const size_t nodes : {3, 5}) expect_an_election({.nodes = nodes, .seed = seed, .options = options}, 2200ms);
   });
 }
 
@@ -96,6 +87,22 @@ TEST(SlowQuorum, ALeaderWhoseIdleLogHangsTooStays) {
         return scenario.member(other).term() != scenario.member(leader).term() || scenario.cluster.leader() != leader;
       },
       20s));
+}
+
+TEST(SlowQuorum, AFormerLeaderWhoseLogHangsStillConfirmsItsSuccessor) {
+  Scenario scenario({});
+  const size_t old = scenario.await_leader();
+  scenario.must(old, command::grant(1, 60));
+  ASSERT_TRUE(scenario.await_equal());
+  scenario.slow_down(old, "wal", Machine::kStopped);
+  write_for(scenario, scenario.follower(old), 3s, [] {});
+  const size_t leader = scenario.await_leader();
+  ASSERT_NE(leader, old);
+  scenario.stop(3 - old - leader);
+  scenario.run_for(5s);
+  const auto renewed = scenario.keep_alive(leader, 1);
+  scenario.run_for(1s);
+  EXPECT_EQ(renewed->value_or(0).value_or(0), 60);
 }
 
 TEST(SlowQuorum, ALeaderWhoseDiskIsFullStaysIfItsVoteIsNeeded) {

@@ -58,7 +58,9 @@ TEST(Stall, ALeaderWhoseStoreHangsIsReplacedAndRecovers) {
   EXPECT_TRUE(stall_of(scenario, old).needs_restart);
 
   scenario.slow_down(old, "apply", 1);
-  EXPECT_TRUE(scenario.until([&] { return !scenario.member(old).stall(); }, 1s));
+  scenario.run_for(2s);
+  EXPECT_EQ(stall_of(scenario, old).message, "member is stalled: the store was slow recently");
+  EXPECT_TRUE(scenario.until([&] { return !scenario.member(old).stall(); }, 2s));
   scenario.must(old, command::put("served", "again"));
 }
 
