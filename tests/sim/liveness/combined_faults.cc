@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <ranges>
 
 #include "sim/requests/commands.h"
 
@@ -18,7 +19,8 @@ constexpr member::Time kRenewalPauseMax = kSessionTtl * 2 / 3;
 // The bounds on recovery are this, and so many of the slowest syncs that a quorum needs.
 constexpr member::Time kRecoveryWithFastDisks = 10s;
 constexpr int kSyncsPerElection = 10;
-constexpr int kSyncsPerHangingLeader = 40;  // it first waits for ten commits
+// A hanging leader first waits for ten commits, and a member that needs a snapshot builds a new store.
+constexpr int kSyncsPerSlowRecovery = 40;
 constexpr uint64_t kTermsPerPhaseMax = 6;
 
 // From 125 ms to 8 s, with each doubling equally likely.
@@ -36,9 +38,10 @@ void CombinedFaults::run() {
   choose_faults(leader);
   const member::Time sync = needed_sync();
   const bool leader_hangs = faults_[leader].sync == kHangs;
-  write_bound_ = sync == kHangs
-                     ? kHangs
-                     : kRecoveryWithFastDisks + sync * (leader_hangs ? kSyncsPerHangingLeader : kSyncsPerElection);
+  const auto bound = [sync](int syncs) { return sync == kHangs ? kHangs : kRecoveryWithFastDisks + syncs * sync; };
+  const member::Time usual_bound = bound(leader_hangs ? kSyncsPerSlowRecovery : kSyncsPerElection);
+  write_bound_ = bound(kSyncsPerSlowRecovery);
+  const uint64_t snapshots = cluster_.replacements();
   // A leader that hangs permanently must be replaced, even if that takes slow voters longer than a session allows.
   if (leader_hangs && sync > 1s && sync != kHangs) excused_until_ = member::kWhenWoken;
 
@@ -48,7 +51,9 @@ void CombinedFaults::run() {
   slow_down_disks(true);
   run_for(std::chrono::milliseconds(cluster_.random.below(6000)));
   if (!deaths_first) stop_the_dead();
-  run_for(30s + (sync == kHangs ? 0s : write_bound_));
+  run_for(30s + (sync == kHangs ? 0s : usual_bound));
+  while (write_pause() > usual_bound && !cluster_.stopped()) run_for(kPollInterval);
+  if (longest_write_pause_ > usual_bound && cluster_.replacements() == snapshots) report("writes paused for too long");
 
   const std::optional<size_t> last = cluster_.leader();
   if (sync != kHangs && (!last || faults_[*last].sync == kHangs)) report("no member that can sync leads");
@@ -141,9 +146,13 @@ void CombinedFaults::check_session() {
 }
 
 // A write counts once a watch delivers it, because on slow disks the request times out earlier.
+member::Time CombinedFaults::write_pause() const {
+  return std::ranges::min(probes_ | std::views::transform(&Probe::event_delay));
+}
+
 void CombinedFaults::check_writes() {
-  const auto served = [this](const Probe& probe) { return probe.event_delay() <= write_bound_; };
-  if (std::ranges::none_of(probes_, served)) report("writes are overdue on all members");
+  longest_write_pause_ = std::max(longest_write_pause_, write_pause());
+  if (longest_write_pause_ > write_bound_) report("writes are overdue on all members");
 }
 
 member::Time CombinedFaults::needed_sync() const {

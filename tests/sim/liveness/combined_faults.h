@@ -35,6 +35,7 @@ class CombinedFaults {
   void open_session(size_t leader);
   void renew_session(size_t node);
   void check_session();
+  member::Time write_pause() const;
   void check_writes();
   member::Time needed_sync() const;
   void report(const std::string& violation);
@@ -43,8 +44,9 @@ class CombinedFaults {
   std::vector<Fault> faults_;  // by member
   std::vector<std::string> injected_;
   std::string description_;
-  std::deque<Probe> probes_;                // by member
-  member::Time write_bound_{};              // kHangs: no quorum can sync
+  std::deque<Probe> probes_;    // by member
+  member::Time write_bound_{};  // kHangs: no quorum can sync
+  member::Time longest_write_pause_{};
   std::optional<member::Time> renewed_at_;  // when the last successful keepalive was sent; empty: no session
   member::Time excused_until_{};            // the session may be lost if it was not renewed since
 };
