@@ -67,6 +67,7 @@ class RequestTimer::TimedReply final : public http::ReplyTarget {
     reply_.send_part(std::move(part), last);
   }
   void mark_wait(bool waiting) override { wait_.set(waiting, timer_.clock_.monotonic()); }
+  void mark_repeatable_elsewhere(uint64_t /*call*/) override { reply_.mark_repeatable_elsewhere(); }
   void describe(const std::string& user, std::string_view key) override {
     user_ = user;
     key_bytes_ = key.copy(key_.data(), key_.size());

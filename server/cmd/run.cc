@@ -257,6 +257,7 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   const member::Member* serving = nullptr;  // until it is open, nobody is served
   client_port.has_leader = [&serving] { return serving->state().raft.leader != raft::kNobody; };
   client_port.leaderless_max = options.election_timeout;
+  client_port.refuses_clients = [&serving] { return !serving->serving(); };
   client_port.cors_origins = options.cors;
   client_port.host_whitelist = options.host_whitelist;
   const size_t others_max = descriptors.requests_of_peer_port_max / 2;

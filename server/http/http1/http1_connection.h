@@ -38,6 +38,7 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   bool surely_wanted(uint64_t call) const override;
   void answer_plain(uint64_t call, PlainResponse response) override;
 
+  void mark_repeatable_elsewhere(uint64_t /*call*/) override { repeatable_elsewhere_ = true; }
   void start() override;
   void receive(Letter& letter) override;
   void run_calls() override;
@@ -100,6 +101,7 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   CallInfo call_info();
   bool pending(uint64_t call) const { return phase_ == Phase::kCall && call == call_; }
   void begin_call();
+  bool refer_client(const Error& error);
   void respond(const Answer& answer);
   void respond_json(std::string& body);  // may take it
   void respond_part(const Part& part);
@@ -153,6 +155,7 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   size_t call_bytes_ = 0;                  // of the body whose message is being handled
   bool counted_ = false;                   // as started
   bool in_parts_ = false;                  // a part of its answer is on its way
+  bool repeatable_elsewhere_ = false;
   MessagePtr request_;
   std::optional<IoThread::Clock::time_point> call_deadline_;
   std::unique_ptr<boost::asio::steady_timer> call_timer_;

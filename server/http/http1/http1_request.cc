@@ -19,7 +19,7 @@ const Error kCrowded{Code::kResourceExhausted, "etcdserver: too many requests"};
 void Http1Connection::begin_request() {
   head_.clear();
   parser_.emplace(head_);
-  draining_ = false;
+  draining_ = repeatable_elsewhere_ = false;
   query_.clear();
   body_seen_ = 0;
   progress_.reset();
@@ -252,6 +252,13 @@ void Http1Connection::count(size_t event) {
   if (event >= kCallHandled) counted_ = false;
 }
 
+// Makes a refused request the last of its connection. Returns true if it must get no response.
+bool Http1Connection::refer_client(const Error& error) {
+  if (!repeatable_elsewhere_ || error.code != Code::kUnavailable) return false;
+  keep_alive_ = false;
+  return head_.needs_transport_error;
+}
+
 void Http1Connection::respond(const Answer& answer) {
   if (in_parts_) return abort();  // its head is out, and cannot be taken back
   if (answer) {
@@ -262,6 +269,7 @@ void Http1Connection::respond(const Answer& answer) {
     return respond_json(body);
   }
   count(kCallHandled + static_cast<size_t>(answer.error().code));
+  if (refer_client(answer.error())) return finish_request();
   io_.responses().error(out_.tail(), answer.error(), head_options(), /*without_body=*/false);
   finish_request();
 }

@@ -52,6 +52,7 @@ void Http1Connection::open_stream() {
   }
   count(kCallStarted);
   auto opened = endpoint_->stream->open({stream_, call_info(), head_.needs_leader});
+  repeatable_elsewhere_ = !opened && io_.refuses_clients();
   if (!opened) return end_stream(fail(opened.error()));
   handler_ = std::move(*opened);
   CHECK(handler_ != nullptr, "a stream that was accepted has a handler");
@@ -221,6 +222,7 @@ void Http1Connection::end_stream(const Status& outcome) {
     return finish_request();
   }
   if (!outcome) {
+    if (refer_client(outcome.error())) return finish_request();
     if (!stream_headed_) stream_head(http_status(outcome.error().code), kJsonType, error_headers(outcome.error()));
     send_on_stream(stream_error_line(outcome.error()), nullptr);
   } else if (!stream_headed_) {

@@ -33,7 +33,7 @@ void RequestHead::clear() {
   token.clear();
   grpc_timeout.clear();
   has_grpc_timeout = has_host = expects_continue = expects_other = foreign_encoding = grpc_token = needs_leader = false;
-  wants_heartbeats = wants_duplex = false;
+  wants_heartbeats = wants_duplex = needs_transport_error = false;
 }
 
 RequestParser::RequestParser(RequestHead& head) : head_(head) {
@@ -76,6 +76,9 @@ void RequestParser::on_field_impl(field name, string_view text, string_view valu
       return;
     case field::origin:
       head_.origin = std_view(value);
+      return;
+    case field::user_agent:
+      head_.needs_transport_error = needs_transport_error(std_view(value));
       return;
     case field::content_length:
       if (!is_length(std_view(value))) error = beast::http::error::bad_content_length;

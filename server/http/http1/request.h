@@ -26,9 +26,10 @@ struct RequestHead : RouteRequest {
   bool expects_other = false;
   bool foreign_encoding = false;  // a Transfer-Encoding other than "chunked"
   bool grpc_token = false;
-  bool needs_leader = false;      // Grpc-Metadata-Hasleader
-  bool wants_heartbeats = false;  // Conclave-Heartbeats
-  bool wants_duplex = false;      // kDuplexOption in Connection
+  bool needs_leader = false;           // Grpc-Metadata-Hasleader
+  bool wants_heartbeats = false;       // Conclave-Heartbeats
+  bool wants_duplex = false;           // kDuplexOption in Connection
+  bool needs_transport_error = false;  // by its User-Agent
 
   void clear();
 };

@@ -35,6 +35,8 @@ bool CallHeaders::add(const Router& router, std::string_view name, std::string_v
   } else if (name == "content-type") {
     is_grpc = value.starts_with(kGrpcType) &&
               (value.size() == kGrpcType.size() || value[kGrpcType.size()] == '+' || value[kGrpcType.size()] == ';');
+  } else if (name == "user-agent") {
+    needs_transport_error = http::needs_transport_error(value);
   } else if (name == "grpc-timeout") {
     timeout = value;
   } else if (name == "grpc-encoding") {

@@ -24,6 +24,7 @@ struct CallHeaders {
   bool is_grpc = false;  // by its content type
   bool gzip = false;
   bool needs_leader = false;
+  bool needs_transport_error = false;  // by its user agent
 
  private:
   size_t bytes_ = 0;

@@ -270,6 +270,7 @@ void GrpcCall::open_stream() {
   stream_ = std::make_shared<Stream>(*io_, *connection_, static_cast<uint64_t>(id_), codec());
   connection_->begin_streams();
   auto opened = endpoint_->stream->open({stream_, call_info(), headers_.needs_leader});
+  repeatable_elsewhere_ = !opened && io_->refuses_clients();
   if (!opened) return end(fail(opened.error()));
   handler_ = std::move(*opened);
   CHECK(handler_ != nullptr, "a stream that was accepted has a handler");
@@ -377,6 +378,10 @@ void GrpcCall::end(Status outcome) {
   kept_ = 0;
   connection_->consume(id_, std::exchange(unconsumed_, 0));
   close_stream();
+  if (repeatable_elsewhere_ && !*outcome_ && outcome_->error().code == Code::kUnavailable) {
+    connection_->go_away();  // first, so that the client's next attempt does not choose this connection
+    if (headers_.needs_transport_error && !headed_) return connection_->refuse_stream(id_);
+  }
   if (json_) queue_body({json_->finish(*outcome_, within_message_), nullptr});
   if (json_ || headed_) return connection_->resume(*this);
   headed_ = true;

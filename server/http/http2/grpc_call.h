@@ -36,6 +36,8 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   Codec codec() const override { return json_ ? Codec::kJson : Codec::kGrpc; }
   void answer_plain(uint64_t call, PlainResponse response) override;
 
+  void mark_repeatable_elsewhere(uint64_t) override { repeatable_elsewhere_ = true; }  // I/O thread only
+
   // What the client sends.
   bool add_header(std::string_view name, std::string_view value) {  // false: too many of them
     return headers_.add(io_->shared().router, name, value);
@@ -142,6 +144,7 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   size_t body_first_ = 0;   // pieces before it are taken
   size_t body_offset_ = 0;  // taken of body_[body_first_]
   size_t body_bytes_ = 0;
+  bool repeatable_elsewhere_ = false;
   std::optional<Status> outcome_;
 };
 

@@ -13,7 +13,7 @@
 namespace http {
 namespace {
 
-// Distinguishes the acknowledgement from that of the ping in begin_stop(), whose payload is zeros.
+// Distinguishes the acknowledgement from that of the ping in go_away(), whose payload is zeros.
 constexpr uint8_t kKeepalivePayload[8] = {1};
 
 std::string_view view(const uint8_t* bytes, size_t size) { return {reinterpret_cast<const char*>(bytes), size}; }
@@ -92,8 +92,21 @@ Http2Connection::Http2Connection(IoThread& io, Socket socket, std::shared_ptr<co
 Http2Connection::~Http2Connection() { nghttp2_session_del(session_); }
 
 void Http2Connection::begin(std::string_view first) {
+  if (io_.refuses_clients()) delay_preface();
   on_input(first);
   unsettle();
+}
+
+// A gRPC client reconnects right after a GOAWAY, and balances calls to a server as soon as it has the server's
+// SETTINGS. Meanwhile it uses its other servers. A client that knows only this one waits, and can still diagnose it.
+void Http2Connection::delay_preface() {
+  preface_timer_ = std::make_unique<boost::asio::steady_timer>(io_.context(), kHttp2PrefaceDelay);
+  preface_timer_->async_wait([weak = std::weak_ptr(self())](const boost::system::error_code& error) {
+    const auto self = weak.lock();
+    if (error || self == nullptr) return;
+    self->preface_timer_.reset();
+    self->unsettle();
+  });
 }
 
 // A watcher that does not read costs what is in Output and this; the kernel would buffer megabytes.
@@ -124,6 +137,7 @@ GrpcCall* Http2Connection::find(int32_t id) {
 // Clients retry streams above a GOAWAY's id, so these must never run (RFC 9113, section 8.7). nghttp2 delivers them
 // until the GOAWAY is written, and closes them then.
 int Http2Connection::on_begin(int32_t id) {
+  preface_timer_.reset();  // this client does not wait for it
   if (refusing_) return 0;
   newest_call_ = calls_.emplace(id, std::make_shared<GrpcCall>(*this, id)).first->second.get();
   return 0;
@@ -140,9 +154,9 @@ void Http2Connection::on_ping(const nghttp2_ping& ping) {
     keepalive_.on_client_ping(IoThread::Clock::now());
     // gRPC clients recognize this text and double their interval.
     if (keepalive_.too_many_pings()) refuse_calls(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
-  } else if (stopping_ && !std::ranges::equal(ping.opaque_data, kKeepalivePayload)) {
+  } else if (going_away_ && !std::ranges::equal(ping.opaque_data, kKeepalivePayload)) {
     refuse_calls(NGHTTP2_NO_ERROR);
-    cancel_streams(kErrorStopped, /*needing_leader=*/false);
+    if (stopping_) cancel_streams(kErrorStopped, /*needing_leader=*/false);
   }
 }
 
@@ -290,8 +304,8 @@ int Http2Connection::send_data(GrpcCall& call, const uint8_t* head, size_t lengt
 
 // A client that has not ended its request is told that nobody will read the rest.
 void Http2Connection::on_sent(const nghttp2_frame& frame) {
-  // The ping of begin_stop(). Queued any earlier, it would overtake the GOAWAY.
-  if (frame.hd.type == NGHTTP2_GOAWAY && stopping_ && !refusing_) {
+  // The ping of go_away(). Queued any earlier, it would overtake the GOAWAY.
+  if (frame.hd.type == NGHTTP2_GOAWAY && going_away_ && !refusing_) {
     (void)nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr);
   }
   if (frame.hd.type == NGHTTP2_HEADERS || frame.hd.type == NGHTTP2_DATA) keepalive_.on_response_sent();
@@ -311,8 +325,13 @@ void Http2Connection::reset_if_answered(const GrpcCall& call) {
   unsettle();
 }
 
+void Http2Connection::refuse_stream(int32_t id) {
+  (void)nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
+  unsettle();
+}
+
 void Http2Connection::before_write() {
-  if (lingering_) return;
+  if (lingering_ || preface_timer_ != nullptr) return;
   while (out_.size() < kHttp2OutputBytesMax && pass_bytes_left_to_make() > 0) {
     const uint8_t* bytes = nullptr;
     const size_t before = out_.size();
@@ -324,6 +343,7 @@ void Http2Connection::before_write() {
 }
 
 void Http2Connection::after_write() {
+  if (preface_timer_ != nullptr) return;
   if (lingering_) {
     if (out_.empty()) end_sending();
     return;
@@ -342,7 +362,7 @@ void Http2Connection::after_write() {
   if (queued_ == 0) stall_deadline_ = IoThread::Clock::time_point::max();
   progress_ = false;
   if (more || !out_.empty()) return;
-  if (stopping_ && refusing_ && calls_.empty()) return output_acknowledged() ? abort() : linger();
+  if (going_away_ && refusing_ && calls_.empty()) return output_acknowledged() ? abort() : linger();
   if (nghttp2_session_want_read(session_) == 0) linger();
 }
 
@@ -351,6 +371,7 @@ void Http2Connection::after_write() {
 // Closing with unread input would reset the connection and could destroy the last frames on their way.
 void Http2Connection::linger() {
   if (lingering_) return;
+  preface_timer_.reset();
   before_write();  // GOAWAY
   if (closed()) return;
   lingering_ = true;
@@ -359,6 +380,7 @@ void Http2Connection::linger() {
 }
 
 void Http2Connection::on_abort() {
+  preface_timer_.reset();
   ready_.clear();
   auto calls = std::move(calls_);
   calls_.clear();
@@ -368,9 +390,16 @@ void Http2Connection::on_abort() {
 
 // First GOAWAY only asks the client to begin nothing more here; when it has answered the ping behind that, all that it
 // had begun before it knew is here, and the second one says so. Nothing is lost on the way.
+void Http2Connection::go_away() {
+  if (std::exchange(going_away_, true)) return;
+  preface_timer_.reset();
+  (void)nghttp2_submit_shutdown_notice(session_);
+  unsettle();
+}
+
 void Http2Connection::begin_stop() {
   stopping_ = true;
-  (void)nghttp2_submit_shutdown_notice(session_);
+  go_away();
   cancel_streams(kErrorStopped, /*needing_leader=*/false);
   unsettle();
 }

@@ -8,6 +8,7 @@
 
 #include <nghttp2/nghttp2.h>
 
+#include <boost/asio/steady_timer.hpp>
 #include <memory>
 #include <string_view>
 #include <unordered_map>
@@ -49,6 +50,8 @@ class Http2Connection final : public Connection {
   void queued(size_t before, size_t after) { queued_ += after - before; }  // of unary answers
   bool unary_output_full() const { return queued_ >= kUnaryOutputBytesMax; }
   void reset_if_answered(const GrpcCall& call);  // closes a stream of which only the request is still open
+  void go_away();  // the client needs a new connection for new calls; those in flight and streams continue
+  void refuse_stream(int32_t id);  // resets it in a way that lets the client repeat the call
   Error too_large(size_t size) const;
   bool serves_gateway() const { return serves_ == Serves::kAll; }
   using Connection::secure;
@@ -76,6 +79,7 @@ class Http2Connection final : public Connection {
   void on_closed(int32_t id);
   ssize_t read_body(GrpcCall& call, size_t length, uint32_t* flags);
   int send_data(GrpcCall& call, const uint8_t* frame_head, size_t length);
+  void delay_preface();
   void tell_ready();
   void linger();
   void refuse_calls(uint32_t error_code, std::string_view reason = {});  // sends GOAWAY; calls in flight complete
@@ -88,9 +92,11 @@ class Http2Connection final : public Connection {
   std::vector<std::shared_ptr<GrpcCall>> ready_;  // to be run
   bool ready_told_ = false;
   bool has_streams_ = false;
-  bool stopping_ = false;   // the client is asked to begin no new calls
-  bool refusing_ = false;   // none are taken; closed after the last one
-  bool lingering_ = false;  // all is out; the client gets time to read it
+  std::unique_ptr<boost::asio::steady_timer> preface_timer_;  // nothing is sent while it exists
+  bool going_away_ = false;                                   // the client is asked to begin no new calls
+  bool stopping_ = false;                                     // and its streams are cancelled
+  bool refusing_ = false;                                     // none are taken; closed after the last one
+  bool lingering_ = false;                                    // all is out; the client gets time to read it
   int empty_frames_ = 0;
   double resets_left_ = kHttp2ResetsAtOnce;
   IoThread::Clock::time_point last_reset_;

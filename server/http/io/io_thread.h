@@ -97,6 +97,7 @@ class IoThread {
   Shared& shared() { return shared_; }
   const Limits& limits() const { return shared_.options.limits; }
   bool has_leader() const { return !shared_.options.has_leader || shared_.options.has_leader(); }
+  bool refuses_clients() const { return shared_.options.refuses_clients && shared_.options.refuses_clients(); }
   // For more than that many times `leaderless_max`, as of the last sweep.
   bool leaderless(int periods) const { return leaderless_for_ > periods * shared_.options.leaderless_max; }
   size_t index() const { return index_; }

@@ -98,6 +98,11 @@ Route route_request(const Router& router, const ServerOptions& options, const Ro
   return route_path(router, request.method, std::move(target->path), std::move(target->query));
 }
 
+// jetcd repeats no write after a status, but grpc-java repeats a call whose stream was refused.
+bool needs_transport_error(std::string_view user_agent) {
+  return user_agent.starts_with("Patroni/") || user_agent.contains("grpc-java");
+}
+
 bool is_from_unlisted_origin(const ServerOptions& options, const RouteRequest& request) {
   return !request.origin.empty() && !is_same_origin(request.origin, request.host) &&
          !origin_listed(options.cors_origins, request.origin);

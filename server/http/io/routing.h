@@ -27,6 +27,10 @@ struct Route {
 
 Route route_request(const Router& router, const ServerOptions& options, const RouteRequest& request, bool secure);
 
+// Whether a client with this User-Agent treats every error response as final, and tries another server only if it gets
+// no response.
+bool needs_transport_error(std::string_view user_agent);
+
 // A browser presents its user's certificate for any page, so such a request must not act under that name.
 bool is_from_unlisted_origin(const ServerOptions& options, const RouteRequest& request);
 // The value of Access-Control-Allow-Origin; empty if the response has none.

@@ -33,6 +33,8 @@ struct ServerOptions {
   // `leaderless_max` without one; gRPC streams after three times that.
   std::function<bool()> has_leader = {};
   std::chrono::milliseconds leaderless_max{1000};
+  // Thread-safe. True while clients should use another server (README.md, "Refused calls").
+  std::function<bool()> refuses_clients = {};
   // Neither applies to gRPC; empty or "*" allows all.
   std::vector<std::string> cors_origins = {};    // origins of the web pages that may send requests
   std::vector<std::string> host_whitelist = {};  // host names accepted on connections without TLS

@@ -70,6 +70,7 @@ class ReplyTarget {
   virtual void answer_now(uint64_t call, const Message& response) = 0;
   virtual void answer_part(uint64_t /*call*/, std::shared_ptr<const Encoded> /*part*/, bool /*last*/) {}
   virtual void mark_wait(bool /*waiting*/) {}
+  virtual void mark_repeatable_elsewhere(uint64_t /*call*/) {}
   virtual void describe(const std::string& /*user*/, std::string_view /*key*/) {}
   virtual bool wanted(uint64_t /*call*/) const { return true; }
   virtual bool surely_wanted(uint64_t call) const { return wanted(call); }
@@ -109,6 +110,11 @@ class Reply {
   // For timing: the call begins or stops waiting for consensus.
   void mark_wait(bool waiting) {
     if (target_ != nullptr) target_->mark_wait(waiting);
+  }
+  // If this call fails with Unavailable, its client may repeat it and should use another server. The front end then
+  // also ends the connection (README.md, "Refused calls"). Only on the call's I/O thread.
+  void mark_repeatable_elsewhere() {
+    if (target_ != nullptr) target_->mark_repeatable_elsewhere(call_);
   }
   // For the log: the call's user and its first key.
   void describe(const std::string& user, std::string_view key) {

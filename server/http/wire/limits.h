@@ -54,6 +54,8 @@ inline constexpr std::chrono::milliseconds kAcceptPause{100};      // after runn
 inline constexpr std::chrono::seconds kLogPeriod{30};              // between two log lines about the same trouble
 
 // HTTP/2.
+// Of the server's SETTINGS while it refuses clients. Below the 1 s timeout of Kubernetes's gRPC probes.
+inline constexpr std::chrono::milliseconds kHttp2PrefaceDelay{500};
 inline constexpr uint64_t kHttp2ResetsAtOnce = 10'000;  // by the client, of streams without a response
 inline constexpr uint64_t kHttp2ResetsPerSecond = 1'000;
 inline constexpr int kHttp2EmptyFramesMax = 10'000;             // of data, one after another

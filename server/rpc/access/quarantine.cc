@@ -27,12 +27,13 @@ void refer_elsewhere(const std::string& method, http::Reply& reply, const Error&
 }
 
 http::UnaryHandler Quarantine::wrap(const std::string& method, http::UnaryHandler handler) {
-  if (is_diagnostic(method)) return handler;
-  return [this, method, handler = std::move(handler)](http::UnaryCall&& call) {
+  return [this, method, diagnostic = is_diagnostic(method), handler = std::move(handler)](http::UnaryCall&& call) {
     const Status serving = member_->serving();
     if (serving) return handler(std::move(call));
     // With a full disk, serializable reads are still served, and a write gets an error that names the cause.
     if (member_->data_trusted() && member_->state().out_of_space) return handler(std::move(call));
+    call.reply.mark_repeatable_elsewhere();
+    if (diagnostic) return handler(std::move(call));  // it may fail too: a login is a write
     refer_elsewhere(method, call.reply, serving.error());
   };
 }
