@@ -46,6 +46,17 @@ client_test(etcd3_python client_python ENVIRONMENT PYTHONPATH=${there}/python PR
 client_scenario(etcd3gw etcd3gw ENVIRONMENT PYTHONPATH=${there}/../etcd3gw/client
   COMMAND ${Python3_EXECUTABLE} ${here}/python/etcd3gw_scenario.py)
 
+# Clients of a follower whose disk hangs: Patroni and jetcd here, and Go's below.
+set(stalled env PYTHONPATH=${here}/../cluster ${Python3_EXECUTABLE} ${here}/stalled/stalled_test.py
+  $<TARGET_FILE:conclave> $<TARGET_FILE:conclavectl> $<TARGET_FILE:stuck_disk>)
+foreach(version 3.0.2 4.0.5)
+  set(patroni patroni_${version})
+  client_install(${patroni} sh ${here}/../etcd3gw/install.sh ${Python3_EXECUTABLE} ${there}/${patroni} ${here}/stalled/patroni-${version}.txt)
+  client_test(stalled_${patroni} client_${patroni}
+    COMMAND ${stalled} -- env PYTHONPATH=${there}/${patroni} ${Python3_EXECUTABLE} ${here}/stalled/patroni_worker.py)
+endforeach()
+conclave_long_test(long_stalled_jetcd ${stalled} --auth -- sh ${here}/stalled/jetcd_worker.sh ${there}/jetcd.classpath)
+
 # Node: etcd3
 if(NODE AND NPM)
   client_install(node sh ${here}/node/install.sh ${NPM} ${there}/node)
@@ -62,6 +73,8 @@ if(GO)
   set_tests_properties(client_go_install PROPERTIES RESOURCE_LOCK go_build ${CONCLAVE_CPU_BOUND})  # shares packages with recipes/
   client_scenario(go client_go COMMAND ${there}/go/clients scenario)
   client_test(benchmark client_go COMMAND ${settings} sh ${here}/benchmark.sh ${there}/go/benchmark)
+  client_test(stalled_go client_go COMMAND ${stalled} --service ${there}/go/etcdctl -- ${there}/go/clients work)
+  client_test(stalled_go_auth client_go COMMAND ${stalled} --auth --service ${there}/go/etcdctl -- ${there}/go/clients work)
   list(APPEND etcdctls ${there}/go/etcdctl)
 
   add_executable(holder holder.cc)
@@ -77,7 +90,7 @@ if(GO)
   set_tests_properties(long_released_exclusion PROPERTIES FIXTURES_REQUIRED client_go)
 else()
   conclave_skip_tests("Go is not installed" client_go client_go_secure client_benchmark client_exclusion client_etcdctl_go
-    long_released_exclusion)
+    client_stalled_go client_stalled_go_auth long_released_exclusion)
 endif()
 
 add_executable(sharer sharer.cc)

@@ -5,6 +5,7 @@
 //	client lock|elect ... VALUE          the same, campaigning with VALUE instead of "go"
 //	client observe URL NAME              a line per leader seen, until the input ends: "token value"
 //	client stamp URL                     the same line, for one hold of `etcdctl lock`, which starts it
+//	client work                          holds a mutex, writes and watches (ENDPOINTS; ../stalled/stalled_test.py has the rules)
 package main
 
 import (
@@ -68,6 +69,8 @@ func main() {
 	switch {
 	case len(arguments) == 1 && arguments[0] == "scenario":
 		scenario(strings.Split(os.Getenv("ENDPOINTS"), ","))
+	case len(arguments) == 1 && arguments[0] == "work":
+		work(connect(strings.Split(os.Getenv("ENDPOINTS"), ",")))
 	case len(arguments) == 2 && arguments[0] == "stamp":
 		stamp(connect(arguments[1:2]))
 	case len(arguments) == 3 && arguments[0] == "observe":
@@ -81,7 +84,7 @@ func main() {
 		}
 		hold(connect(arguments[1:2]), arguments[0], arguments[2], value, count)
 	default:
-		fmt.Fprintln(os.Stderr, "usage: client scenario | lock|elect URL NAME COUNT [VALUE] | observe URL NAME | stamp URL")
+		fmt.Fprintln(os.Stderr, "usage: client scenario | work | lock|elect URL NAME COUNT [VALUE] | observe URL NAME | stamp URL")
 		os.Exit(2)
 	}
 }
