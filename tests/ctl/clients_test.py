@@ -11,12 +11,9 @@ from cluster import Cluster, eventually
 from ctl_harness import SERVER, TIMEOUT, Ctl, etcd_program, read_until, url
 from http2 import DATA, END_STREAM, HEADERS, Http2, field, message
 from server import Server, b64, unb64
+from watch_streams import WATCH, open_watch_streams, watch_request
 
-WATCH, KEEPALIVE = "Watch/Watch", "Lease/LeaseKeepAlive"
-
-
-def watch_request(key):
-    return field(1, field(1, key.encode()))
+KEEPALIVE = "Lease/LeaseKeepAlive"
 
 
 def as_user(members, user):
@@ -42,20 +39,6 @@ def findings(ctl):
 def metrics(server):
     with urllib.request.urlopen(url(server) + "/metrics", timeout=TIMEOUT) as page:
         return dict(line.rsplit(" ", 1) for line in page.read().decode().splitlines() if not line.startswith("#"))
-
-
-def open_watch_streams(client, count):
-    """Returns how many of them the server accepted."""
-    accepted = 0
-    for start in range(0, count, 1000):
-        batch = range(start, min(count, start + 1000))
-        client.send(b"".join(client.request(WATCH, watch_request(f"jobs/{i}"), flags=0) for i in batch))
-        pending = len(batch)
-        while pending:
-            kind, flags, _, _ = client.read(DATA, HEADERS)
-            accepted += kind == DATA
-            pending -= kind == DATA or bool(flags & END_STREAM)
-    return accepted
 
 
 def read_messages(client, count):
