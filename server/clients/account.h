@@ -16,6 +16,11 @@ namespace clients {
 // Keepalive streams have their own limit, so that leaked watches cannot cost anyone a lease.
 enum StreamKind : uint8_t { kOrdinaryStream, kKeepaliveStream };
 
+// Returns the kind of the streams of a gRPC method.
+inline StreamKind stream_kind(std::string_view method) {
+  return method == "/etcdserverpb.Lease/LeaseKeepAlive" ? kKeepaliveStream : kOrdinaryStream;
+}
+
 // A sum over the current and the previous period. Thread-safe, but only one thread may call roll().
 class RecentSum {
  public:

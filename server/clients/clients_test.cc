@@ -256,5 +256,32 @@ TEST_F(ClientsTest, EveryChargeIsReleased) {
       0);
 }
 
+using Refusals = std::vector<std::unique_ptr<DelayedRefusal>>;
+
+TEST_F(ClientsTest, RefusalsAreSpacedAndALeakDoesNotDelayThoseOfOtherConnections) {
+  const auto leaker = ledger.connect("10.0.0.1:1");
+  Refusals leaked;
+  for (int i = 0; i < 16 + 5'000; ++i) leaked.push_back(DelayedRefusal::start(leaker, 100s));
+  EXPECT_EQ(leaked.front()->due(), 101s);
+  EXPECT_EQ(leaked.back()->due(), 101s + 4'999ms);
+  EXPECT_EQ(DelayedRefusal::start(ledger.connect("10.0.0.1:2"), 100s)->due(), 101s + 16ms);
+  leaked.clear();
+  EXPECT_EQ(DelayedRefusal::start(leaker, 200s)->due(), 201s);
+}
+
+TEST_F(ClientsTest, OnlyTheFirstDelayedRefusalsOfAConnectionExceedTheLimit) {
+  const auto fill = [](const std::shared_ptr<Meter>& meter) {
+    Refusals refusals;
+    while (auto refusal = DelayedRefusal::start(meter, 0s)) refusals.push_back(std::move(refusal));
+    return refusals;
+  };
+  const auto neighbor = ledger.connect("10.0.0.1:2");
+  Refusals leaked = fill(ledger.connect("10.0.0.1:1"));
+  EXPECT_EQ(std::ssize(leaked), 16 + kDelayedRefusalsMax);
+  EXPECT_EQ(std::ssize(fill(neighbor)), 16);
+  leaked.clear();
+  EXPECT_EQ(std::ssize(fill(neighbor)), 16 + kDelayedRefusalsMax);
+}
+
 }  // namespace
 }  // namespace clients

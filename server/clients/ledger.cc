@@ -6,6 +6,8 @@ namespace clients {
 namespace {
 
 constexpr int64_t kLightConnectionStreams = 16;
+constexpr std::chrono::seconds kRefusalDelayMin{1};
+constexpr std::chrono::milliseconds kRefusalSpacing{1};
 constexpr int64_t kCallsPerSample = 61;  // a prime, so that a client's cycle of calls does not hide some of them
 constexpr int64_t kWrittenBytesPerSample = 16'381;
 
@@ -160,6 +162,23 @@ void StreamSlot::set_watches(int64_t watches, std::string_view new_key) {
   // A leak makes the total grow, while short watches keep it in one place.
   const int64_t before = account_->watches.fetch_add(added);
   if (added > 0) account_->watch_key.offer(new_key, before, added, kCallsPerSample);
+}
+
+std::unique_ptr<DelayedRefusal> DelayedRefusal::start(std::shared_ptr<Meter> meter, std::chrono::nanoseconds now) {
+  const bool light_use = meter->delayed_refusals_ < kLightConnectionStreams;
+  std::atomic<int64_t>& count = light_use ? meter->ledger_.light_refusals_ : meter->ledger_.heavy_refusals_;
+  if (!light_use && count >= kDelayedRefusalsMax) return nullptr;
+  return std::unique_ptr<DelayedRefusal>(new DelayedRefusal(std::move(meter), count, now));
+}
+
+DelayedRefusal::DelayedRefusal(std::shared_ptr<Meter> meter, std::atomic<int64_t>& count, std::chrono::nanoseconds now)
+    : meter_(std::move(meter)), count_(count), due_(now + kRefusalDelayMin + count.fetch_add(1) * kRefusalSpacing) {
+  ++meter_->delayed_refusals_;
+}
+
+DelayedRefusal::~DelayedRefusal() {
+  --meter_->delayed_refusals_;
+  --count_;
 }
 
 }  // namespace clients

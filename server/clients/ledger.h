@@ -19,7 +19,8 @@
 
 namespace clients {
 
-inline constexpr int64_t kStreamsMax = 65'536;  // of each StreamKind
+inline constexpr int64_t kStreamsMax = 65'536;          // of each StreamKind
+inline constexpr int64_t kDelayedRefusalsMax = 65'536;  // not counting the first few of each connection
 inline constexpr size_t kIdleAccountsMax = 4'096;
 
 class Meter;
@@ -38,6 +39,7 @@ class Ledger {
   std::vector<std::shared_ptr<Account>> accounts() const EXCLUDES(mutex_);
 
  private:
+  friend class DelayedRefusal;
   friend class Meter;
   friend class StreamSlot;
   std::shared_ptr<Account> account(const std::string& address, const std::string& user,
@@ -47,6 +49,8 @@ class Ledger {
   Pool connections_;
   std::array<Pool, 2> streams_;
   std::atomic<int64_t> kept_over_share_{0};  // connections beyond a share that stay open for their leases
+  std::atomic<int64_t> light_refusals_{0};   // DelayedRefusal objects that are among the first few of their connections
+  std::atomic<int64_t> heavy_refusals_{0};   // the others
   mutable Mutex mutex_;
   std::map<std::pair<std::string, std::string>, std::shared_ptr<Account>> accounts_ GUARDED_BY(mutex_);
   size_t forget_at_ GUARDED_BY(mutex_) = 2 * kIdleAccountsMax;
@@ -84,6 +88,7 @@ class Meter {
   void count(const std::string& user, const Call& call) EXCLUDES(mutex_);
 
  private:
+  friend class DelayedRefusal;
   friend class StreamSlot;
   const std::shared_ptr<Account>& switch_to(const std::string& user) REQUIRES(mutex_);
   std::shared_ptr<Account> account_of(const std::string& user) EXCLUDES(mutex_);
@@ -94,6 +99,7 @@ class Meter {
   std::atomic<int64_t> uncharged_bytes_{0};  // a request arrives before its user is known
   // The I/O thread's.
   std::array<int64_t, 2> streams_{};  // by StreamKind
+  int64_t delayed_refusals_ = 0;
   std::chrono::seconds renewed_for_{0};
   std::chrono::nanoseconds lease_until_{0};
   bool kept_over_share_ = false;
@@ -124,6 +130,29 @@ class StreamSlot {
   std::shared_ptr<Account> account_;
   const StreamKind kind_;
   int64_t watches_ = 0;
+};
+
+// Paces the retries of refused streams. etcd's Go client reopens a watch stream at most 100 ms after Unavailable, and
+// may log in each time, so the member withholds the error while this object exists. The delay grows with the number of
+// such objects, which bounds the rate of all retries together. The first few of each connection are counted apart, so
+// that they do not wait behind a leak. Use it on the connection's I/O thread.
+class DelayedRefusal {
+ public:
+  // Returns null if the member has kDelayedRefusalsMax of them and this connection has more than a few.
+  static std::unique_ptr<DelayedRefusal> start(std::shared_ptr<Meter> meter, std::chrono::nanoseconds now);
+  ~DelayedRefusal();
+  DelayedRefusal(const DelayedRefusal&) = delete;
+  DelayedRefusal& operator=(const DelayedRefusal&) = delete;
+
+  // Returns when to send the error, on the clock that was passed to start().
+  std::chrono::nanoseconds due() const { return due_; }
+
+ private:
+  DelayedRefusal(std::shared_ptr<Meter> meter, std::atomic<int64_t>& count, std::chrono::nanoseconds now);
+
+  const std::shared_ptr<Meter> meter_;
+  std::atomic<int64_t>& count_;  // of the ledger; includes this object
+  const std::chrono::nanoseconds due_;
 };
 
 }  // namespace clients

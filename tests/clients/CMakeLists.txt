@@ -112,7 +112,11 @@ foreach(program ${etcdctls})
     COMMAND ${Python3_EXECUTABLE} ${here}/etcdctl_test.py -v)
   client_test(etcdctl_${number}_secure ${fixture} ENVIRONMENT ETCDCTL=${program}
     COMMAND ${settings} --secure ${Python3_EXECUTABLE} ${here}/etcdctl_scenario.py)
+  client_test(etcdctl_${number}_refused_streams ${fixture} ENVIRONMENT ETCDCTL=${program} PYTHONPATH=${here}/../cluster
+    COMMAND ${Python3_EXECUTABLE} ${here}/refused_streams_test.py -v)
 endforeach()
+client_test(conclavectl_refused_streams none ENVIRONMENT ETCDCTL=$<TARGET_FILE:conclavectl> PYTHONPATH=${here}/../cluster
+  COMMAND ${Python3_EXECUTABLE} ${here}/refused_streams_test.py -v)
 
 include(recipes_on_etcd.cmake)
 if(CONCLAVE_ETCD)

@@ -108,7 +108,7 @@ class Incidents(unittest.TestCase):
             json_client.request("POST", "/v3/watch", "{}", {"Authorization": log_in(server, "leak")})
             refused = json_client.getresponse()
             self.assertEqual((refused.status, json.load(refused)),
-                             (429, {"error": {"code": 8, "message": "etcdserver: too many requests"}}))
+                             (503, {"error": {"code": 14, "message": "etcdserver: too many requests"}}))
 
         root("user", "delete", "leak")
         eventually(lambda: all(row["streams"] == 0 for row in root.json("clients") if row["user"] == "leak"), TIMEOUT,

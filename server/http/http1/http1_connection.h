@@ -121,7 +121,7 @@ class Http1Connection final : public Connection, public ReplyTarget, public Plai
   void send_heartbeat();
   void add_chunk(std::string_view bytes, const std::shared_ptr<const Encoded>* shared);
   void stream_head(int status, std::string_view type, std::string_view more);
-  void end_stream(const Status& outcome);
+  void end_stream(Status outcome);
   void cancel_stream(const char* why);  // Unavailable
   std::unique_ptr<StreamHandler> close_stream();
   bool output_full() const { return out_.size() >= kStreamOutputBytesMax; }

@@ -10,7 +10,9 @@
 namespace http {
 namespace {
 
-const Error kCrowded{Code::kResourceExhausted, "etcdserver: too many requests"};
+Error crowded_error(const Router::Endpoint& endpoint) {
+  return {endpoint.stream != nullptr ? Code::kUnavailable : Code::kResourceExhausted, kErrorTooManyRequests};
+}
 
 }  // namespace
 
@@ -129,7 +131,7 @@ void Http1Connection::complete_message(std::string_view body) {
   if (body_.empty()) call_bytes_ = size;
   if (!account()) {
     io_.shared().requests_refused.fetch_add(1, std::memory_order_relaxed);
-    return respond(fail(kCrowded));
+    return respond(fail(crowded_error(*endpoint_)));
   }
   request_.reset(prototype->New());
   const Status parsed = json::parse(body, *request_);
@@ -205,7 +207,7 @@ void Http1Connection::refuse_error(const Error& error) {
 // All connections together keep as much of requests as they may.
 void Http1Connection::refuse_crowded() {
   io_.shared().requests_refused.fetch_add(1, std::memory_order_relaxed);
-  refuse_error(kCrowded);
+  refuse_error(crowded_error(*endpoint_));
 }
 
 // What cannot be understood, or came too slowly: where the next request would begin is not known.

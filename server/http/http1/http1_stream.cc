@@ -74,7 +74,7 @@ void Http1Connection::read_stream(std::string_view& in) {
     io_.shared().requests_refused.fetch_add(1, std::memory_order_relaxed);
     skip_body_ = true;
     shrink(stream_in_);
-    return stream_->finish(fail(Code::kResourceExhausted, "etcdserver: too many requests"));
+    return stream_->finish(fail(Code::kUnavailable, kErrorTooManyRequests));
   }
   stream_->wake();
 }
@@ -214,7 +214,8 @@ void Http1Connection::cancel_stream(const char* why) {
   unsettle();
 }
 
-void Http1Connection::end_stream(const Status& outcome) {
+void Http1Connection::end_stream(Status outcome) {
+  if (is_overload(outcome)) outcome.error().code = Code::kUnavailable;
   count(handled_as(outcome));
   close_stream();
   if (std::exchange(chunk_open_, false)) {  // only closing the connection can show that the message is incomplete

@@ -7,11 +7,6 @@
 #include "http/wire/grpc_wire.h"
 
 namespace http {
-namespace {
-
-constexpr const char* kTooMany = "etcdserver: too many requests";
-
-}  // namespace
 
 class GrpcCall::CallSink final : public Sink {
  public:
@@ -116,7 +111,7 @@ void GrpcCall::route() {
   if (route.response) {
     // Unlike a call, this response does not wait for room in the output, and it may quote a long target or host.
     if (route.response->body.size() > kRequestBytesFree && connection_->unary_output_full()) {
-      return end(fail(Code::kResourceExhausted, kTooMany));
+      return end(fail(Code::kResourceExhausted, kErrorTooManyRequests));
     }
     return respond_plain(std::move(*route.response));
   }
@@ -156,7 +151,7 @@ bool GrpcCall::keep(size_t bytes_of_request) {
   kept_ = now;
   if (!connection_->crowded()) return true;
   io_->shared().requests_refused.fetch_add(1, std::memory_order_relaxed);
-  end(fail(Code::kResourceExhausted, kTooMany));
+  end(fail(Code::kResourceExhausted, kErrorTooManyRequests));
   return false;
 }
 
@@ -368,6 +363,7 @@ void GrpcCall::add_body(Piece piece) {
 // After what is queued. Without anything queued or sent it is all in one frame.
 void GrpcCall::end(Status outcome) {
   if (oversized_) outcome = fail(grpc_message_too_large());
+  if (is_stream() && is_overload(outcome)) outcome.error().code = delay_refusal();
   outcome_ = std::move(outcome);
   count(handled_as(*outcome_));
   wanted_.store(false, std::memory_order_release);
@@ -378,6 +374,20 @@ void GrpcCall::end(Status outcome) {
   kept_ = 0;
   connection_->consume(id_, std::exchange(unconsumed_, 0));
   close_stream();
+  if (delayed_ == nullptr) send_outcome();
+}
+
+// JSON clients back off by themselves, and so does etcd's keepalive loop, whose leases a delay could cost.
+Code GrpcCall::delay_refusal() {
+  const auto& meter = connection_->peer()->meter;
+  if (json_ || meter == nullptr || clients::stream_kind(endpoint_->stream->name) == clients::kKeepaliveStream)
+    return Code::kUnavailable;
+  delayed_ = clients::DelayedRefusal::start(meter, IoThread::Clock::now().time_since_epoch());
+  return delayed_ != nullptr ? Code::kUnavailable : Code::kResourceExhausted;  // ends retries that cannot be paced
+}
+
+void GrpcCall::send_outcome() {
+  delayed_.reset();
   if (repeatable_elsewhere_ && !*outcome_ && outcome_->error().code == Code::kUnavailable) {
     connection_->go_away();  // first, so that the client's next attempt does not choose this connection
     if (headers_.needs_transport_error && !headed_) return connection_->refuse_stream(id_);
@@ -448,6 +458,7 @@ void GrpcCall::on_deadline() {
 }
 
 void GrpcCall::sweep(IoThread::Clock::time_point now, bool paused) {
+  if (delayed_ != nullptr && now.time_since_epoch() >= delayed_->due()) return send_outcome();
   if (json_ && !paused) json_->limit_draining(now);
   const bool whole_body = json_ && json_->collects_body();
   if (over() || (whole_body ? ended_ : in_.empty())) return;
@@ -459,6 +470,7 @@ void GrpcCall::sweep(IoThread::Clock::time_point now, bool paused) {
 }
 
 void GrpcCall::cancel_stream(const char* why) {
+  if (delayed_ != nullptr) return send_outcome();
   if (over() || !is_stream()) return;
   if (handler_) handler_->on_cancel();
   end(fail(Code::kUnavailable, why));
@@ -469,6 +481,7 @@ void GrpcCall::on_closed() {
   if (!outcome_) count(kCallHandled + static_cast<size_t>(Code::kCancelled));
   wanted_.store(false, std::memory_order_release);
   timer_.reset();
+  delayed_.reset();
   request_.reset();
   if (!is_stream()) connection_->queued(body_bytes_, 0);
   connection_->keep(kept_, 0);

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "clients/ledger.h"
 #include "http/http2/call_headers.h"
 #include "http/http2/http2_connection.h"
 #include "http/http2/json_exchange.h"
@@ -61,7 +62,7 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
 
   // The body of the answer.
   size_t body_bytes() const { return body_bytes_; }
-  bool body_ends() const { return outcome_.has_value(); }
+  bool body_ends() const { return outcome_.has_value() && delayed_ == nullptr; }
   bool drains_body() const { return json_ && json_->drains_body(); }
   bool is_truncated() const { return json_ && json_->is_truncated(); }
   void take_body(std::string& to, size_t bytes);  // moves its next bytes
@@ -101,6 +102,8 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   void add_body(Piece piece);
   void queue_body(Piece piece);
   void end(Status outcome);
+  Code delay_refusal();  // returns the code for the client
+  void send_outcome();
   void refuse(int status);  // not gRPC at all
   std::unique_ptr<StreamHandler> close_stream();
   bool output_full() const { return body_bytes_ >= kStreamOutputBytesMax; }
@@ -146,6 +149,7 @@ class GrpcCall final : public ReplyTarget, public PlainTarget, public std::enabl
   size_t body_bytes_ = 0;
   bool repeatable_elsewhere_ = false;
   std::optional<Status> outcome_;
+  std::unique_ptr<clients::DelayedRefusal> delayed_;  // withholds outcome_ until sweep() finds it due
 };
 
 }  // namespace http

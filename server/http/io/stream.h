@@ -13,6 +13,13 @@ namespace http {
 
 class IoThread;
 
+inline constexpr const char* kErrorTooManyRequests = "etcdserver: too many requests";
+
+// Returns true if a stream ends because the member is at one of its limits, so that a later attempt can succeed. Its
+// client must get kUnavailable, whatever the code of `outcome`: etcd's clients reopen no stream after
+// kResourceExhausted.
+inline bool is_overload(const Status& outcome) { return !outcome && outcome.error().message == kErrorTooManyRequests; }
+
 class Stream final : public ServerStream, public std::enable_shared_from_this<Stream> {
  public:
   // `id` tells the connection's streams apart.

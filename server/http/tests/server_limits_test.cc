@@ -254,8 +254,8 @@ TEST_F(CrowdedTest, MessagesOfStreamsCount) {
                put_of(110'000).substr(0, 105'000));
   const auto refused = watcher.head();
   ASSERT_TRUE(refused);
-  EXPECT_EQ(refused->status, 429);
-  EXPECT_EQ(watcher.chunk(), "{\"error\":{\"code\":8,\"message\":\"etcdserver: too many requests\"}}\n");
+  EXPECT_EQ(refused->status, 503);
+  EXPECT_EQ(watcher.chunk(), "{\"error\":{\"code\":14,\"message\":\"etcdserver: too many requests\"}}\n");
   watcher.close();
   wait_for_bytes(0, 0);
   expect_healthy();

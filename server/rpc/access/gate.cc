@@ -141,13 +141,12 @@ http::StreamOpener Gate::wrap(const std::string& method, http::StreamOpener open
   const AccessRule* rule = find_access_rule(method);
   if (rule == nullptr)
     return [error = missing_rule(method)](const http::StreamStart&) -> Opened { return ::fail(error); };
-  const auto kind =
-      method == "/etcdserverpb.Lease/LeaseKeepAlive" ? clients::kKeepaliveStream : clients::kOrdinaryStream;
+  const auto kind = clients::stream_kind(method);
   return [this, method, rule, kind, open = std::move(open)](http::StreamStart start) -> Opened {
     StreamOwner owner{.identity = authenticator_.identify(start.info, *authority_.state()).value_or(auth::Identity{})};
     if (const auto& meter = start.info.peer->meter) {
       owner.slot = clients::StreamSlot::take(meter, owner.identity.user, kind);
-      if (owner.slot == nullptr) return ::fail(Code::kResourceExhausted, "etcdserver: too many requests");
+      if (owner.slot == nullptr) return ::fail(Code::kUnavailable, member::kErrorTooManyRequests);
     }
     TRY_ASSIGN(auto handler, open(start));
     return guard_stream(*this, method, *rule, std::move(start), std::move(owner), std::move(handler));
