@@ -3,11 +3,14 @@
 // An election takes the candidate's sync and then the voters', which can be longer than any timeout. It still ends,
 // because a later term cannot begin while a needed vote is being synced:
 //
-// - A member ignores pre-vote requests until its term and vote are durable. Its timeout starts then.
+// - A member ignores pre-vote requests until its term and vote are durable. Its timeout starts then, and is longer if
+//   that was slow. Otherwise two rivals could agree on the next term while the deciding vote is being synced.
 // - A candidate whose timeout has passed asks for pre-votes, but keeps counting the votes of its current term.
-// - A member that grants a pre-vote stops asking until its next timeout. Otherwise two members that wait for the same
+// - A member that grants a first request for a pre-vote stops asking until its next timeout. Otherwise two members that
+// wait for the same
 //   slow voter would campaign together each time, and split the vote.
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "raft/node.h"
@@ -17,7 +20,19 @@ namespace raft {
 
 void Node::reset_election_timer() {
   ticks_ = 0;
-  election_timeout_ticks_ = config_.election_ticks + static_cast<uint32_t>(random_.next() % config_.election_ticks);
+  election_timeout_ticks_ = config_.election_ticks + random_.next() % config_.election_ticks;
+}
+
+// The voters' disks may be as slow, and busy with another sync. A long sync counts in full only if the previous one was
+// long too, because the disk may have recovered.
+void Node::vote_synced(uint64_t took_ticks) {
+  constexpr uint64_t kSingleSyncTimeoutsMax = 5;
+  const uint64_t previous = std::exchange(vote_sync_ticks_, took_ticks);
+  if (leader_ != kNobody) return;
+  const uint64_t sync = std::min(took_ticks, std::max(previous, kSingleSyncTimeoutsMax * config_.election_ticks));
+  if (sync == 0) return;
+  reset_election_timer();
+  election_timeout_ticks_ += 2 * sync;
 }
 
 void Node::election_timed_out() {
@@ -100,6 +115,7 @@ void Node::ask_for_vote(uint64_t voter, MessageType type, bool forced) {
   message.log_index = log_.last_index();
   message.log_term = log_.last_term();
   message.forced = forced;
+  if (!pre_votes_.empty() && ticks_ > 0) message.read_round = kRepeatedRequest;
   (pre_vote ? messages_now_ : messages_after_sync_).push_back(std::move(message));
 }
 
@@ -131,7 +147,7 @@ void Node::on_pre_vote(const Message& message) {
   if (!reply.reject) reply.term = message.term;  // so that the asking member does not take it for an old one
   const bool granted = !reply.reject;
   messages_now_.push_back(std::move(reply));
-  if (granted && message.term > term_) {
+  if (granted && message.term > term_ && message.read_round != kRepeatedRequest) {
     pre_votes_.clear();
     if (role_ == Role::kPreCandidate) role_ = Role::kFollower;
   }

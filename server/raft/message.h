@@ -32,7 +32,8 @@ enum class MessageType : uint8_t {
                             // leader's commit index; hint_term: Pace::recent_delay_ticks
   kHeartbeatResponse = 6,   // read_round as received; log_index: the log's end, durable or not; hint_index: the last
                             // that was or would be acknowledged; commit; hint_term: Pace::recent_delay_ticks
-  kPreVote = 7,             // as kVote; `term` is the one after the sender's: nobody takes it over
+  kPreVote = 7,             // as kVote; `term` is the one after the sender's: nobody takes it over;
+                            // read_round: kRepeatedRequest or 0
   kPreVoteResponse = 8,     // granted: `term` as received; reject: the sender's own
   kTimeoutNow = 9,          // the leader hands over: campaign at once
   kReadIndex = 10,          // read_round: the newest batch of reads that waits at the sender
@@ -43,6 +44,9 @@ enum class MessageType : uint8_t {
 // Nothing on the sender waits for entries, so a new commit index needs no message of its own. Releases before 0.4.0
 // ignore the field that carries this, whereas they would reject a new flag.
 constexpr uint64_t kCommitMayWait = 1;
+// Marks the repeats of a pre-vote request. A member that can send but not receive repeats it forever, and must not
+// interrupt the requests of others each time. Releases before 0.6.0 ignore the field.
+constexpr uint64_t kRepeatedRequest = 1;
 
 struct Message {
   MessageType type = MessageType::kHeartbeat;

@@ -180,6 +180,7 @@ class Node {
     uint64_t last_index;  // lowered when a conflict or a snapshot rewrites what was handed over
     uint64_t term;
     uint64_t vote;
+    uint64_t tick;  // when
   };
 
   struct Backlog {
@@ -223,9 +224,10 @@ class Node {
 
   // election.cc
   void reset_election_timer();
+  void vote_synced(uint64_t took_ticks);
   bool is_vote_durable() const { return durable_term_ == term_ && durable_vote_ == vote_; }
   void election_timed_out();
-  bool may_campaign(bool chosen = false) const;  // chosen: as the successor of a slower leader
+  bool may_campaign(bool chosen = false) const;  // chosen: as a successor, although it may be unfit
   bool hears_of_leader() const;
   void pre_campaign();
   void campaign(bool forced);
@@ -332,8 +334,8 @@ class Node {
   bool commit_may_wait_ = false;
   uint64_t commit_announced_ = 0;
   uint64_t acknowledged_ = 0;  // follower: to leader_ in this term: the logs agree through here
-  uint32_t ticks_ = 0;         // since the last heartbeat sent (leader), heard of, or vote given
-  uint32_t election_timeout_ticks_ = 0;
+  uint64_t ticks_ = 0;         // since the last heartbeat sent (leader), heard of, or vote given
+  uint64_t election_timeout_ticks_ = 0;
   std::map<uint64_t, bool> votes_;         // candidates: answers by voter; its own once it is durable
   std::map<uint64_t, bool> pre_votes_;     // the same for the next term; empty unless it is asking for them
   std::map<uint64_t, Progress> progress_;  // leader: every member
@@ -347,11 +349,13 @@ class Node {
   uint64_t transfer_to_ = kNobody;  // leader
   uint64_t transfer_until_ = 0;     // tick
   std::optional<Trial> trial_;
+  uint64_t next_trial_ = 0;            // tick
   uint64_t last_successor_ = kNobody;  // to whom a stuck disk made it hand over last; the next try is another one
 
   std::vector<uint64_t> barred_;
   uint64_t lagging_bytes_max_ = 0;
   uint64_t timeouts_without_leader_ = 0;
+  uint64_t vote_sync_ticks_ = 0;  // of the last change of term or vote
 
   std::optional<Backlog> backlog_;  // leader
   uint64_t backlog_bytes_max_ = 0;

@@ -38,6 +38,21 @@ TEST(Quorum, IsWhatMoreThanHalfHaveReached) {
   EXPECT_EQ(tally(1, 1, 0), Tally::kWon);
 }
 
+TEST(Node, OnlyAFirstRequestForAPreVoteEndsItsOwnRequests) {
+  for (const bool repeated : {false, true}) {
+    Follower follower({});
+    Node& node = follower.node;
+    while (node.role() != Role::kPreCandidate) node.tick();
+    EXPECT_EQ(node.take_ready().value().messages_now.at(0).read_round, 0U);
+    node.tick();
+    EXPECT_EQ(node.take_ready().value().messages_now.at(0).read_round, kRepeatedRequest);
+    ASSERT_TRUE(node.step(
+        {.type = MessageType::kPreVote, .from = 2, .to = 1, .term = 4, .read_round = repeated ? kRepeatedRequest : 0}));
+    ASSERT_TRUE(node.step({.type = MessageType::kPreVoteResponse, .from = 3, .to = 1, .term = 4}));
+    EXPECT_EQ(node.role(), repeated ? Role::kCandidate : Role::kFollower);
+  }
+}
+
 TEST(Node, TheSoleVoterLeadsOnlyAfterItsVoteIsDurable) {
   SeededRandom random(1);
   Node node(alone(), fresh(), random);

@@ -58,7 +58,7 @@ void Node::take_persistent(Ready& ready) {
   }
   ready.batch = static_cast<BatchNumber>(next_batch_++);
   if (ready.snapshot) installing_ = ready.batch;
-  hand_overs_.push_back({ready.batch, handed_, handed_state_.term, handed_state_.vote});
+  hand_overs_.push_back({ready.batch, handed_, handed_state_.term, handed_state_.vote, now_});
 }
 
 void Node::take_committed(Ready& ready) {
@@ -74,7 +74,7 @@ void Node::persisted(BatchNumber batch) {
     const HandOver& hand_over = hand_overs_.front();
     durable_ = std::max(durable_, hand_over.last_index);
     const bool voted = hand_over.term != durable_term_ || hand_over.vote != durable_vote_;
-    if (voted && leader_ == kNobody) ticks_ = 0;
+    if (voted) vote_synced(now_ - hand_over.tick);
     durable_term_ = hand_over.term;
     durable_vote_ = hand_over.vote;
     persisted_ = hand_over.batch;

@@ -66,6 +66,7 @@ std::optional<uint64_t> Node::peer_delay_ticks() const {
 void Node::tick_transfer() {
   if (now_ >= transfer_until_) transfer_to_ = kNobody;
   const bool barred = is_barred(config_.id);
+  if (!pace_.unfit_to_lead) trial_.reset();
   if (transfer_to_ != kNobody || (!pace_.unfit_to_lead && !barred)) return;
   const uint64_t to = best_successor(std::max(commit_, trial_ && !barred ? trial_->index : 0));
   if (to == kNobody) return;
@@ -78,23 +79,30 @@ void Node::tick_transfer() {
 }
 
 // No lease is renewed during an election, which takes a few syncs of a quorum, possibly with this member in it. So does
-// a commit. Returns the duration of one that has just ended, if it is short compared with the delay of this leader.
+// a commit. Returns the duration of one that has just ended, if it is short, at least compared with this leader's
+// delay.
 std::optional<uint64_t> Node::try_commit() {
   constexpr uint64_t kCommitsPerDelayMin = 10;
+  const uint64_t short_ticks = config_.election_ticks / 2;
   if (!trial_) {
+    const bool waits_for_own_log =
+        commit_ <= durable_ && !hand_overs_.empty() && now_ - hand_overs_.front().tick > short_ticks;
+    if (waits_for_own_log || now_ < next_trial_) return std::nullopt;  // another entry would only add to its work
     append_own(EntryType::kCommand, std::make_shared<const Bytes>());
     trial_ = {.index = log_.last_index(), .tick = now_};
   }
   if (commit_ < trial_->index) return std::nullopt;
   const uint64_t took = now_ - trial_->tick - 1;  // whole ticks
   trial_.reset();
-  if (took * kCommitsPerDelayMin > pace_.delay_ticks) return std::nullopt;
-  return took;
+  if (took <= short_ticks || took * kCommitsPerDelayMin <= pace_.delay_ticks) return took;
+  next_trial_ = now_ + kCommitsPerDelayMin * std::min<uint64_t>(took, config_.election_ticks);
+  return std::nullopt;
 }
 
+// A member that is unfit only because of earlier delays accepts the leader's choice.
 void Node::on_timeout_now() {
   const bool outpaces_leader = Pace{.delay_ticks = leader_delay_ticks_}.is_outpaced_by(pace_.recent_delay_ticks);
-  if (may_campaign(outpaces_leader)) campaign(true);
+  if (may_campaign(outpaces_leader || pace_.delay_ticks < config_.election_ticks)) campaign(true);
 }
 
 }  // namespace raft

@@ -158,7 +158,8 @@ TEST(Cluster, AQuorumServesBesideADeadMinorityHoweverSlowItIs) {
   });
   for (const auto& [fault, count] : injected) std::cout << count << " x " << fault << "\n";
   if (setting("CONCLAVE_SIM_SEEDS", 0) == 1) return;
-  for (const char* fault : {"leader: dead", "leader: slow syncs", "leader: log hangs", "follower: slow syncs"}) {
+  for (const char* fault :
+       {"leader: dead", "leader: slow syncs", "leader: log hangs", "follower: slow syncs", "outage"}) {
     EXPECT_GT(injected[fault], 0U) << fault;
   }
 }

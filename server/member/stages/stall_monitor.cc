@@ -67,7 +67,7 @@ StallSample StallMonitor::sample(const RaftStatus& raft) {
   const bool synced = log_.add(now_, {raft.batches_submitted, raft.batches_synced, full ? 0 : of_log});
   const bool applied = store_.add(now_, {raft.submitted_index, raft.applied_index, full ? 0 : of_store});
   replication_.add(now_, {raft.leader_commit_index, raft.commit_index, progress_of(parts_.snapshots)});
-  commits_.add(now_, {raft.last_index, raft.commit_index});
+  commits_.add(now_, {raft.last_index, std::max(raft.commit_index, raft.leader_commit_index)});
   catch_up_.add(now_, {raft.leader_commit_index, raft.applied_index});
   for (size_t i = 0; i < stages_.size(); ++i) {
     Stage& stage = *parts_.all[i];

@@ -20,6 +20,7 @@ struct Phase {
   StallState state;
   std::optional<uint64_t> peer_delay_ticks = 0;
   bool out_of_space = false;
+  bool finishes_work = false;
 };
 
 constexpr std::optional<WorkDelay> kIdle;
@@ -38,6 +39,7 @@ StallVerdict play(const std::vector<Phase>& phases) {
   for (const Phase& phase : phases) {
     sample.peer_delay_ticks = phase.peer_delay_ticks;
     sample.out_of_space = phase.out_of_space;
+    sample.finished_work = phase.finishes_work;
     for (Time time = options.heartbeat_interval; time <= phase.duration; time += options.heartbeat_interval) {
       sample.now += options.heartbeat_interval;
       sample.delays.clear();
@@ -79,6 +81,22 @@ TEST(StallRules, NamesTheStateAfterEachPhase) {
         {kLogHangs, 4s, kRefusing},
         {kIdle, 5900ms, kRefusing},
         {kIdle, 100ms, kPrompt}}},
+      {"a second relapse",
+       {{kLogHangs, 4s, kRefusing},
+        {kIdle, 10s, kPrompt},
+        {kLogHangs, 4s, kRefusing},
+        {kIdle, 10s, kPrompt},
+        {kLogHangs, 4s, kRefusing},
+        {kIdle, 11900ms, kRefusing},
+        {kIdle, 100ms, kPrompt}}},
+      {"prompt work after a second relapse",
+       {{kLogHangs, 4s, kRefusing},
+        {kIdle, 10s, kPrompt},
+        {kLogHangs, 4s, kRefusing},
+        {kIdle, 10s, kPrompt},
+        {kLogHangs, 4s, kRefusing},
+        {kIdle, 5s, kRefusing, 0, false, true},
+        {kIdle, 1s, kPrompt, 0, false, true}}},
       {"two unrelated hangs",
        {{kLogHangs, 4s, kRefusing}, {kIdle, 70s, kPrompt}, {kLogHangs, 4s, kRefusing}, {kIdle, 3s, kPrompt}}},
       {"the peer slows down too", {{kLogHangs, 4s, kRefusing}, {kIdle, 100ms, kPrompt, 20}}},

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cmath>
-#include <ranges>
 
 #include "sim/requests/commands.h"
 
@@ -19,7 +18,8 @@ constexpr member::Time kRenewalPauseMax = kSessionTtl * 2 / 3;
 // The bounds on recovery are this, and so many of the slowest syncs that a quorum needs.
 constexpr member::Time kRecoveryWithFastDisks = 10s;
 constexpr int kSyncsPerElection = 10;
-// A hanging leader first waits for ten commits, and a member that needs a snapshot builds a new store.
+// A hanging leader first waits for ten commits, a member that needs a snapshot builds a new store, and a committed
+// write can wait for a checkpoint of the store.
 constexpr int kSyncsPerSlowRecovery = 40;
 constexpr uint64_t kTermsPerPhaseMax = 6;
 
@@ -41,6 +41,7 @@ void CombinedFaults::run() {
   const auto bound = [sync](int syncs) { return sync == kHangs ? kHangs : kRecoveryWithFastDisks + syncs * sync; };
   const member::Time usual_bound = bound(leader_hangs ? kSyncsPerSlowRecovery : kSyncsPerElection);
   write_bound_ = bound(kSyncsPerSlowRecovery);
+  committed_at_ = cluster_.clock.monotonic();
   const uint64_t snapshots = cluster_.replacements();
   // A leader that hangs permanently must be replaced, even if that takes slow voters longer than a session allows.
   if (leader_hangs && sync > 1s && sync != kHangs) excused_until_ = member::kWhenWoken;
@@ -51,9 +52,11 @@ void CombinedFaults::run() {
   slow_down_disks(true);
   run_for(std::chrono::milliseconds(cluster_.random.below(6000)));
   if (!deaths_first) stop_the_dead();
+  if (outage_) interrupt_the_network();
   run_for(30s + (sync == kHangs ? 0s : usual_bound));
-  while (write_pause() > usual_bound && !cluster_.stopped()) run_for(kPollInterval);
-  if (longest_write_pause_ > usual_bound && cluster_.replacements() == snapshots) report("writes paused for too long");
+  while (cluster_.clock.monotonic() - committed_at_ > usual_bound && !cluster_.stopped()) run_for(kPollInterval);
+  if (longest_commit_pause_ > usual_bound && cluster_.replacements() == snapshots)
+    report("commits paused for too long");
 
   const std::optional<size_t> last = cluster_.leader();
   if (sync != kHangs && (!last || faults_[*last].sync == kHangs)) report("no member that can sync leads");
@@ -68,12 +71,18 @@ void CombinedFaults::run() {
 void CombinedFaults::choose_faults(size_t leader) {
   SeededRandom& random = cluster_.random;
   faults_.resize(cluster_.size());
+  outage_ = random.below(4) == 0;
+  if (outage_) injected_.emplace_back("outage");
+  description_ = outage_ ? "; outage" : "";
+  const member::Time shared_sync = random.below(4) == 0 ? random_sync(random) : 0s;
   for (size_t left = cluster_.size() / 2; left > 0; --left) {
-    if (random.below(4) != 0) faults_[random.below(3) == 0 ? leader : random.below(cluster_.size())].dead = true;
+    if (random.below(4) >= (outage_ ? 3U : 1U))
+      faults_[random.below(3) == 0 ? leader : random.below(cluster_.size())].dead = true;
   }
   for (size_t node = 0; node < cluster_.size(); ++node) {
     Fault& fault = faults_[node];
     if (!fault.dead && random.below(2) == 0) fault.sync = random.below(5) == 0 ? kHangs : random_sync(random);
+    if (shared_sync > 0s) fault.sync = shared_sync;
     if (!fault.dead && fault.sync == 0s) continue;
     const char* kind = fault.sync == kHangs ? "log hangs" : "slow syncs";
     injected_.push_back(std::string(node == leader ? "leader: " : "follower: ") + (fault.dead ? "dead" : kind));
@@ -106,6 +115,16 @@ void CombinedFaults::stop_the_dead() {
     cluster_.node(node).wanted = false;
     cluster_.random.below(2) == 0 ? cluster_.kill(node) : cluster_.crash(node);
   }
+}
+
+void CombinedFaults::interrupt_the_network() {
+  constexpr member::Time kOutage = 2500ms;
+  excused_until_ = std::max(excused_until_, cluster_.clock.monotonic() + kOutage);
+  for (SimulatedNetwork::Node one = 0; one < cluster_.size(); ++one) {
+    for (SimulatedNetwork::Node other = 0; other < one; ++other) cluster_.network.cut_off(one, {other});
+  }
+  run_for(kOutage);
+  cluster_.network.heal_all();
 }
 
 void CombinedFaults::run_for(member::Time time) {
@@ -145,14 +164,17 @@ void CombinedFaults::check_session() {
   if (cluster_.clock.monotonic() - *renewed_at_ > kRenewalPauseMax) report("a change of leader cost a session");
 }
 
-// A write counts once a watch delivers it, because on slow disks the request times out earlier.
-member::Time CombinedFaults::write_pause() const {
-  return std::ranges::min(probes_ | std::views::transform(&Probe::event_delay));
-}
-
 void CombinedFaults::check_writes() {
-  longest_write_pause_ = std::max(longest_write_pause_, write_pause());
-  if (longest_write_pause_ > write_bound_) report("writes are overdue on all members");
+  const member::Time now = cluster_.clock.monotonic();
+  for (size_t node = 0; node < cluster_.size(); ++node) {
+    const uint64_t index = cluster_.is_up(node) ? cluster_.member(node).state().raft.commit_index : 0;
+    if (index > commit_index_) committed_at_ = now;
+    commit_index_ = std::max(commit_index_, index);
+  }
+  longest_commit_pause_ = std::max(longest_commit_pause_, now - committed_at_);
+  // A write counts once a watch delivers it, because on slow disks the request times out earlier.
+  const auto served = [this](const Probe& probe) { return probe.event_delay() <= write_bound_; };
+  if (std::ranges::none_of(probes_, served)) report("writes are overdue on all members");
 }
 
 member::Time CombinedFaults::needed_sync() const {

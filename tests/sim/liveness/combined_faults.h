@@ -31,22 +31,25 @@ class CombinedFaults {
   void choose_faults(size_t leader);
   void slow_down_disks(bool slow);
   void stop_the_dead();
+  void interrupt_the_network();
   void run_for(member::Time time);
   void open_session(size_t leader);
   void renew_session(size_t node);
   void check_session();
-  member::Time write_pause() const;
   void check_writes();
   member::Time needed_sync() const;
   void report(const std::string& violation);
 
   Cluster& cluster_;
   std::vector<Fault> faults_;  // by member
+  bool outage_ = false;        // all links fail for long enough to cause an election
   std::vector<std::string> injected_;
   std::string description_;
   std::deque<Probe> probes_;    // by member
   member::Time write_bound_{};  // kHangs: no quorum can sync
-  member::Time longest_write_pause_{};
+  uint64_t commit_index_ = 0;
+  member::Time committed_at_{};
+  member::Time longest_commit_pause_{};
   std::optional<member::Time> renewed_at_;  // when the last successful keepalive was sent; empty: no session
   member::Time excused_until_{};            // the session may be lost if it was not renewed since
 };

@@ -43,6 +43,66 @@ TEST(SlowQuorum, ElectsALeaderWithinAFewSyncs) {
   });
 }
 
+// The rivals are a majority, and so could agree on the next term while the deciding vote is being synced.
+TEST(SlowQuorum, EquallySlowMembersElectALeaderAfterAnOutage) {
+  for_seeds(3, [](uint64_t seed) {
+    for (const size_t nodes : {3, 5}) {
+      Scenario scenario({.nodes = nodes, .seed = seed});
+      scenario.await_leader();
+      ASSERT_TRUE(scenario.await_equal());
+      for (size_t node = 0; node < nodes; ++node) {
+        set_sync(scenario, node, 4s);
+        scenario.cut_off(node);
+      }
+      scenario.run_for(1500ms);
+      scenario.cluster.network.heal_all();
+      EXPECT_TRUE(scenario.until([&] { return scenario.ready_leader().has_value(); }, 6s + 4 * 4s)) << nodes;
+    }
+  });
+}
+
+TEST(SlowQuorum, AMemberGetsAnotherSnapshotIfItHungUntilTheOfferedOneWasRemoved) {
+  Scenario scenario({.nodes = 5, .options = [](member::Options& options) { options.log_memory_bytes = 2 << 10; }});
+  const size_t leader = scenario.await_leader();
+  const size_t hanging = scenario.follower(leader, 0);
+  const size_t other = scenario.follower(leader, 1);
+  scenario.stop(hanging);
+  scenario.stop(other);
+  scenario.fill(120, 2000);
+  scenario.start(hanging);
+  ASSERT_TRUE(scenario.until([&] { return scenario.cluster.is_up(hanging); }));
+  scenario.slow_down(hanging, "receive", Machine::kStopped);
+  scenario.run_for(3s);
+  scenario.fill(60, 100);
+  scenario.start(other);  // its snapshot replaces the first one
+  scenario.run_for(70s);
+  scenario.slow_down(hanging, "receive", 1);
+  EXPECT_TRUE(scenario.await_equal());
+}
+
+TEST(SlowQuorum, ALeaderThatIsSteadilySlowerThanItsPromptFollowersIsReplaced) {
+  Scenario scenario({});
+  const size_t old = scenario.await_leader();
+  ASSERT_TRUE(scenario.await_equal());
+  for (size_t node = 0; node < 3; ++node) set_sync(scenario, node, node == old ? 2500ms : 400ms);
+  scenario.ask(old, command::put("key", "value"));
+  EXPECT_TRUE(scenario.until([&] { return scenario.ready_leader().value_or(old) != old; }, 6s));
+}
+
+TEST(SlowQuorum, AMemberThatWasSlowRecentlyAcceptsLeadership) {
+  Scenario scenario({});
+  const size_t leader = scenario.await_leader();
+  const size_t target = scenario.follower(leader);
+  ASSERT_TRUE(scenario.await_equal());
+  scenario.slow_down(target, "wal", Machine::kStopped);
+  write_for(scenario, leader, 4s, [] {});
+  scenario.slow_down(target, "wal", 1);
+  scenario.run_for(500ms);
+  ASSERT_TRUE(scenario.member(target).stall());
+  scenario.member(leader).transfer_leadership(scenario.member(target).member_id(), [](const Status&) {});
+  EXPECT_TRUE(scenario.until([&] { return scenario.ready_leader() == target; }, 500ms));
+}
+
 TEST(SlowQuorum, ALeaderWhoseVoteIsNeededStaysAndRenewsLeases) {
   for (const auto sync : {2s, 20s}) {
     Scenario scenario({});
