@@ -338,6 +338,8 @@ void MemberOf::build_snapshot_stages() {
             if (!held) apply_->go_on_with_slices();
           },
       .send = send,
+      // Otherwise the leader would repeat its offer forever.
+      .snapshot_gone = [this](uint64_t member) { loop_->snapshot_made(member, std::nullopt); },
   });
   receiver_.emplace(SnapshotReceiver::Parts{
       .clock = world_.clock,

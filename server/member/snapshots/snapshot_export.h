@@ -26,7 +26,8 @@ struct SnapshotParts {
   uint64_t cluster_id = 0;
   // Applier::hold_compaction, and a wake of the apply stage's slices when it ends.
   std::function<void(bool)> hold_compaction;
-  std::function<bool(uint64_t to, Bytes frame)> send;  // in the lane of snapshots; false: dropped
+  std::function<bool(uint64_t to, Bytes frame)> send;                    // in the lane of snapshots; false: dropped
+  std::function<void(uint64_t member)> snapshot_gone = [](uint64_t) {};  // it asked for one that cannot be read
 };
 
 class SnapshotExports {

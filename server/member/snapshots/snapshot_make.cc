@@ -104,6 +104,7 @@ void SnapshotMaker::answer_requests() {
       log_warn("a snapshot cannot be read", {{"error", answer.error().message}});
       answer = PieceAnswer{.status = PieceAnswer::Status::kGone, .snapshot = asked->snapshot, .bytes = {}};
     }
+    if (answer->status == PieceAnswer::Status::kGone) parts_.snapshot_gone(request.from);
     (void)parts_.send(request.from, encode(*answer));
   }
 }
