@@ -10,6 +10,7 @@ constexpr std::string_view kDiagnosticMethods[] = {
     "/etcdserverpb.Maintenance/Status", "/etcdserverpb.Maintenance/Alarm",  "/etcdserverpb.Maintenance/Hash",
     "/etcdserverpb.Maintenance/HashKV", "/etcdserverpb.Cluster/MemberList", "/etcdserverpb.Auth/AuthStatus",
     "/etcdserverpb.Auth/Authenticate",  "/conclavepb.Clients/List"};
+constexpr std::string_view kRangeMethod = "/etcdserverpb.KV/Range";
 
 // Clients send a write to another member only after a text that they know to mean "not applied".
 constexpr const char* kNotAppliedForGoClients = "there is no connection available";
@@ -22,18 +23,22 @@ bool is_diagnostic(const std::string& method) {
 }  // namespace
 
 void refer_elsewhere(const std::string& method, http::Reply& reply, const Error& reason) {
-  if (method == "/etcdserverpb.KV/Range" || is_diagnostic(method)) return reply.send(::fail(reason));
+  if (method == kRangeMethod || is_diagnostic(method)) return reply.send(::fail(reason));
   reply.fail(Code::kUnavailable, reply.codec() == http::Codec::kJson ? kNotAppliedForSdk : kNotAppliedForGoClients);
 }
 
 http::UnaryHandler Quarantine::wrap(const std::string& method, http::UnaryHandler handler) {
-  return [this, method, diagnostic = is_diagnostic(method), handler = std::move(handler)](http::UnaryCall&& call) {
+  return [this, method, handler = std::move(handler)](http::UnaryCall&& call) {
     const Status serving = member_->serving();
     if (serving) return handler(std::move(call));
-    // With a full disk, serializable reads are still served, and a write gets an error that names the cause.
-    if (member_->data_trusted() && member_->state().out_of_space) return handler(std::move(call));
+    // With a full disk, serializable reads and defragmentation are still served, and other calls learn the cause.
+    const bool full = member_->data_trusted() && member_->state().out_of_space;
+    const bool maintains = method.starts_with("/etcdserverpb.Maintenance/");
+    // These may take effect although they fail. A login may too, but its repeat only adds a token.
+    if (method == "/etcdserverpb.Maintenance/Alarm" || (full && maintains)) return handler(std::move(call));
     call.reply.mark_repeatable_elsewhere();
-    if (diagnostic) return handler(std::move(call));  // it may fail too: a login is a write
+    if (is_diagnostic(method) || (full && method == kRangeMethod)) return handler(std::move(call));
+    if (full) return call.reply.fail(Code::kUnavailable, member::kErrorDiskFullRejected);
     refer_elsewhere(method, call.reply, serving.error());
   };
 }

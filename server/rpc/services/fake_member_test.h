@@ -32,6 +32,7 @@ class FakeMember final : public member::Member {
   std::vector<std::pair<int64_t, member::KeptAlive>> kept_alive;  // those that renew_at_once() could not answer
   std::vector<Error> damages;
   std::optional<member::Stall> stalled;
+  Status serves;
   Bytes saved;  // a snapshot
   auth::Authority authority{*auth::State::parse("")};
   auth::Sessions tokens{std::chrono::minutes(5)};
@@ -48,6 +49,8 @@ class FakeMember final : public member::Member {
 
   conclavepb::OnceStatusResponse once_status() const override { return {}; }
   std::optional<member::Stall> stall() const override { return stalled; }
+  Status serving() const override { return serves; }
+  Status data_trusted() const override { return {}; }
   Status connect() override { return {}; }
   void start() override {}
   void refuse() override {}
@@ -108,7 +111,9 @@ class Caught final : public http::ReplyTarget, public http::PlainTarget {
   std::string text;  // of a message, as ShortDebugString shows it; of a plain answer its body
   int status = 0;
   bool done = false;
+  bool repeatable = false;
 
+  void mark_repeatable_elsewhere(uint64_t) override { repeatable = true; }
   void answer(uint64_t, http::Answer answer) override {
     if (answer) return take(**answer);
     error = answer.error();

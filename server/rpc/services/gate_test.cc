@@ -188,6 +188,35 @@ TEST_F(GateTest, AQuarantineDiscardsWhatItsStreamsHaveNotSent) {
   EXPECT_EQ(stream->aborted.value().message, member::kErrorDiverged);
 }
 
+TEST_F(GateTest, AQuarantineMarksOnlyCallsThatAreSafeToRepeat) {
+  struct Row {
+    const char* method;
+    bool full;
+    bool runs;
+    bool repeatable;
+  };
+  Quarantine quarantine;
+  quarantine.guard(member);
+  member.serves = ::fail(Code::kUnavailable, "member is stalled");
+  for (const Row& row : {Row{"KV/Put", false, false, true},
+                         {"KV/Put", true, false, true},
+                         {"KV/Range", false, false, true},
+                         {"KV/Range", true, true, true},
+                         {"Maintenance/Status", false, true, true},
+                         {"Maintenance/Alarm", false, true, false},
+                         {"Maintenance/Defragment", false, false, true},
+                         {"Maintenance/Defragment", true, true, false}}) {
+    SCOPED_TRACE(std::string(row.method) + (row.full ? ", full disk" : ""));
+    member.now.out_of_space = row.full;
+    bool ran = false;
+    const auto caught = std::make_shared<Caught>();
+    quarantine.wrap(std::string("/etcdserverpb.") + row.method,
+                    [&ran](const http::UnaryCall&) { ran = true; })({range(), info(""), {caught, 1}});
+    EXPECT_EQ(ran, row.runs);
+    EXPECT_EQ(caught->repeatable, row.repeatable);
+  }
+}
+
 TEST(AuditRecords, EscapeAndLimitUsersText) {
   const AccessPlan plan{.demand = auth::on_keys(auth::Access::kWrite, "\"\n\\\xff\xc3\xa9", Bytes(600, 'z'))};
   EXPECT_EQ(format_audit_record({"a\x1b", "unix", "/m", plan, {}, 7}, std::chrono::milliseconds(86'400'005)),
