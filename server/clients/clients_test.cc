@@ -269,6 +269,15 @@ TEST_F(ClientsTest, RefusalsAreSpacedAndALeakDoesNotDelayThoseOfOtherConnections
   EXPECT_EQ(DelayedRefusal::start(leaker, 200s)->due(), 201s);
 }
 
+TEST_F(ClientsTest, ARefusalIsDueSoonerOnceALeakOverManyConnectionsHasEnded) {
+  Refusals leaked;
+  for (int i = 0; i < 100; ++i) leaked.push_back(DelayedRefusal::start(ledger.connect("10.0.0.1:1"), 100s));
+  const auto neighbor = DelayedRefusal::start(ledger.connect("10.0.0.1:2"), 100s);
+  EXPECT_EQ(neighbor->due(), 101s + 100ms);
+  leaked.clear();
+  EXPECT_EQ(neighbor->due(), 101s);
+}
+
 TEST_F(ClientsTest, OnlyTheFirstDelayedRefusalsOfAConnectionExceedTheLimit) {
   const auto fill = [](const std::shared_ptr<Meter>& meter) {
     Refusals refusals;

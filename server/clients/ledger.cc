@@ -172,8 +172,12 @@ std::unique_ptr<DelayedRefusal> DelayedRefusal::start(std::shared_ptr<Meter> met
 }
 
 DelayedRefusal::DelayedRefusal(std::shared_ptr<Meter> meter, std::atomic<int64_t>& count, std::chrono::nanoseconds now)
-    : meter_(std::move(meter)), count_(count), due_(now + kRefusalDelayMin + count.fetch_add(1) * kRefusalSpacing) {
+    : meter_(std::move(meter)), count_(count), ahead_(count.fetch_add(1)), started_(now) {
   ++meter_->delayed_refusals_;
+}
+
+std::chrono::nanoseconds DelayedRefusal::due() const {
+  return started_ + kRefusalDelayMin + std::min(ahead_, count_.load() - 1) * kRefusalSpacing;
 }
 
 DelayedRefusal::~DelayedRefusal() {

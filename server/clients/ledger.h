@@ -144,15 +144,16 @@ class DelayedRefusal {
   DelayedRefusal(const DelayedRefusal&) = delete;
   DelayedRefusal& operator=(const DelayedRefusal&) = delete;
 
-  // Returns when to send the error, on the clock that was passed to start().
-  std::chrono::nanoseconds due() const { return due_; }
+  // Returns when to send the error, on the clock that was passed to start(). That moves closer when a leak ends.
+  std::chrono::nanoseconds due() const;
 
  private:
   DelayedRefusal(std::shared_ptr<Meter> meter, std::atomic<int64_t>& count, std::chrono::nanoseconds now);
 
   const std::shared_ptr<Meter> meter_;
   std::atomic<int64_t>& count_;  // of the ledger; includes this object
-  const std::chrono::nanoseconds due_;
+  const int64_t ahead_;          // that count before this object
+  const std::chrono::nanoseconds started_;
 };
 
 }  // namespace clients

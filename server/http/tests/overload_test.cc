@@ -78,7 +78,7 @@ TEST_F(OverloadTest, CancelledAndStoppedWhileDelayed) {
   overload_watches();
   ASSERT_TRUE(client.wait_until([this] { return server_->counters().streams_open == 0; }));
   client.reset(cancelled);
-  const std::jthread stopper([this] { server_->stop(std::chrono::seconds(10)); });
+  const std::jthread stopper([this] { server_->stop(std::chrono::milliseconds(0)); });
   expect_unavailable(client.finish(stopped));
 }
 
