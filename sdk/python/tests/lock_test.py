@@ -17,6 +17,12 @@ def contenders(client, name="locks/a"):
     return len(client.get_prefix(name + "/"))
 
 
+def assert_lost_by_recovery(client, lock, caplog):
+    client.get(lock.key)  # The client may have noticed the jump already, and revoked the lease.
+    assert lock.wait_lost(30)
+    eventually(lambda: "the session is lost: the cluster was recovered" in caplog.text, 30, "the recovery is the cause")
+
+
 def test_threads_of_two_clients_exclude_each_other(client, other):
     def increment(via):
         with via.lock("locks/a") as lock:
@@ -129,16 +135,16 @@ def test_locks_work_again_after_the_session_is_lost(client, ctl):
         assert again.token > lock.token
 
 
-def test_a_forced_start_ends_the_session_because_writes_may_be_lost(server):
+def test_a_forced_start_ends_the_session_because_writes_may_be_lost(server, caplog):
     with Client(timeout=30, session_ttl=600) as client:
         lock = client.lock("locks/a")
         server.kill()
         server.flags.append("--force-new-cluster")
         server.start()
-        assert client.get(lock.key) and lock.wait_lost(30)
+        assert_lost_by_recovery(client, lock, caplog)
 
 
-def test_a_forced_start_ends_the_session_if_the_revision_is_ahead_of_the_clock(server, ctl, tmp_path):
+def test_a_forced_start_ends_the_session_if_the_revision_is_ahead_of_the_clock(server, ctl, tmp_path, caplog):
     ctl("snapshot", "save", tmp_path / "backup")
     server.restore(tmp_path / "backup", f"--bump-revision={8 * 10**12}", "--mark-compacted")
     data = Path(server.folder, "data")
@@ -154,7 +160,7 @@ def test_a_forced_start_ends_the_session_if_the_revision_is_ahead_of_the_clock(s
         shutil.move(older, data)
         server.flags.append("--force-new-cluster")
         server.start()
-        assert client.get(lock.key) and lock.wait_lost(30)
+        assert_lost_by_recovery(client, lock, caplog)
 
 
 def test_the_first_lock_waits_through_an_outage(server):
