@@ -11,6 +11,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr member::Time kPollInterval = 500ms;
+constexpr member::Time kTransferStart = 200ms;  // from a quorum's commit to the successor's campaign
 constexpr int64_t kSessionLease = int64_t{1} << 50;
 constexpr std::chrono::seconds kSessionTtl = 10s;
 // Clients renew after a third of the TTL, so a longer pause ends some session.
@@ -106,15 +107,22 @@ void CombinedFaults::slow_down_disks(bool slow) {
 }
 
 void CombinedFaults::stop_the_dead() {
-  // The death of a leader, or of a member that is needed to elect one, makes an election unavoidable.
   const std::optional<size_t> leader = cluster_.leader();
-  if (!leader || faults_[*leader].dead) excused_until_ = std::max(excused_until_, cluster_.clock.monotonic());
+  const uint64_t term = leader ? cluster_.member(*leader).term() : 0;
+  const member::Time now = cluster_.clock.monotonic();
   for (size_t node = 0; node < cluster_.size(); ++node) {
     if (!faults_[node].dead) continue;
     probes_[node].close_watch();
     cluster_.node(node).wanted = false;
     cluster_.random.below(2) == 0 ? cluster_.kill(node) : cluster_.crash(node);
   }
+  // The death of the leader makes an election unavoidable. That of a voter can break a transfer that has just begun.
+  run_for(kTransferStart);
+  bool election = !leader || faults_[*leader].dead;
+  for (size_t node = 0; node < cluster_.size(); ++node) {
+    election = election || (cluster_.is_up(node) && cluster_.member(node).term() > term);
+  }
+  if (election) excused_until_ = std::max(excused_until_, now + kTransferStart);
 }
 
 void CombinedFaults::interrupt_the_network() {
