@@ -74,9 +74,11 @@ Finding unreachable_member(const MemberSurvey& found, bool has_quorum) {
 void add_stalls(const std::vector<MemberSurvey>& members, Findings& findings) {
   for (const MemberSurvey& found : members) {
     if (found.stall.empty()) continue;
-    findings.push_back(
-        {Severity::kCritical, (found.member.id == 0 ? found.endpoint : found.name()) + " is stalled: " + found.stall,
-         "Check that member's disks and its log. Unless it is catching up or recovers, restart or replace it."});
+    findings.push_back({Severity::kCritical,
+                        (found.member.id == 0 ? found.endpoint : found.name()) + " is stalled: " + found.stall,
+                        "Check that member's disks and its log. Repair any member that is down first, because the "
+                        "quorum may need this one to "
+                        "renew leases. Then restart or replace it, unless it is catching up or recovers."});
   }
 }
 

@@ -211,6 +211,7 @@ void Loop::tick(Time now) {
     MutexLock lock(status_mutex_);
     node_.set_pace(pace_);
   }
+  const uint64_t successor = node_.transfer_target();
   for (int ticks = 0; now >= next_tick_; ++ticks) {
     if (ticks == kTicksPerStepMax) {
       next_tick_ = now + options_.heartbeat_interval;
@@ -219,6 +220,9 @@ void Loop::tick(Time now) {
     node_.tick();
     next_tick_ += options_.heartbeat_interval;
     try_parked_ = true;
+  }
+  if (const uint64_t to = node_.transfer_target(); to != successor && to != raft::kNobody) {
+    log_warn("transferring leadership because this member is slow, out of space or diverged", {{"to", hex_text(to)}});
   }
   if (node_.leader() != raft::kNobody) lease_requests_.leader_found();
   if (now < next_sweep_) return;
