@@ -7,8 +7,7 @@
 //   that was slow. Otherwise two rivals could agree on the next term while the deciding vote is being synced.
 // - A candidate whose timeout has passed asks for pre-votes, but keeps counting the votes of its current term.
 // - A member that grants a first request for a pre-vote stops asking until its next timeout. Otherwise two members that
-// wait for the same
-//   slow voter would campaign together each time, and split the vote.
+//   wait for the same slow voter would campaign together each time, and split the vote.
 #include <algorithm>
 #include <utility>
 
@@ -25,8 +24,10 @@ void Node::reset_election_timer() {
 
 // The voters' disks may be as slow, and busy with another sync. A long sync counts in full only if the previous one was
 // long too, because the disk may have recovered.
-void Node::vote_synced(uint64_t took_ticks) {
+void Node::vote_synced(uint64_t submitted_tick) {
   constexpr uint64_t kSingleSyncTimeoutsMax = 5;
+  // Votes that waited for one sync do not count it twice.
+  const uint64_t took_ticks = now_ - std::max(submitted_tick, std::exchange(vote_synced_tick_, now_));
   const uint64_t previous = std::exchange(vote_sync_ticks_, took_ticks);
   if (leader_ != kNobody) return;
   const uint64_t sync = std::min(took_ticks, std::max(previous, kSingleSyncTimeoutsMax * config_.election_ticks));
@@ -220,7 +221,7 @@ void Node::become_follower(uint64_t term, uint64_t leader) {
     removed_at_ = 0;
     transfer_to_ = kNobody;
     last_successor_ = kNobody;
-    trial_.reset();
+    forget_trials();
   }
   role_ = Role::kFollower;
   set_leader(leader);

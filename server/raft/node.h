@@ -224,7 +224,7 @@ class Node {
 
   // election.cc
   void reset_election_timer();
-  void vote_synced(uint64_t took_ticks);
+  void vote_synced(uint64_t submitted_tick);
   bool is_vote_durable() const { return durable_term_ == term_ && durable_vote_ == vote_; }
   void election_timed_out();
   bool may_campaign(bool chosen = false) const;  // chosen: as a successor, although it may be unfit
@@ -290,6 +290,7 @@ class Node {
   void continue_transfer();
   void tick_transfer();
   std::optional<uint64_t> try_commit();
+  void forget_trials();
   void on_timeout_now();
 
   // snapshot.cc
@@ -356,6 +357,7 @@ class Node {
   uint64_t lagging_bytes_max_ = 0;
   uint64_t timeouts_without_leader_ = 0;
   uint64_t vote_sync_ticks_ = 0;  // of the last change of term or vote
+  uint64_t vote_synced_tick_ = 0;
 
   std::optional<Backlog> backlog_;  // leader
   uint64_t backlog_bytes_max_ = 0;

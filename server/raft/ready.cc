@@ -74,7 +74,7 @@ void Node::persisted(BatchNumber batch) {
     const HandOver& hand_over = hand_overs_.front();
     durable_ = std::max(durable_, hand_over.last_index);
     const bool voted = hand_over.term != durable_term_ || hand_over.vote != durable_vote_;
-    if (voted) vote_synced(now_ - hand_over.tick);
+    if (voted) vote_synced(hand_over.tick);
     durable_term_ = hand_over.term;
     durable_vote_ = hand_over.vote;
     persisted_ = hand_over.batch;

@@ -66,7 +66,7 @@ std::optional<uint64_t> Node::peer_delay_ticks() const {
 void Node::tick_transfer() {
   if (now_ >= transfer_until_) transfer_to_ = kNobody;
   const bool barred = is_barred(config_.id);
-  if (!pace_.unfit_to_lead) trial_.reset();
+  if (!pace_.unfit_to_lead) forget_trials();
   if (transfer_to_ != kNobody || (!pace_.unfit_to_lead && !barred)) return;
   const uint64_t to = best_successor(std::max(commit_, trial_ && !barred ? trial_->index : 0));
   if (to == kNobody) return;
@@ -78,15 +78,14 @@ void Node::tick_transfer() {
   begin_transfer(to, *commit_ticks);
 }
 
-// No lease is renewed during an election, which takes a few syncs of a quorum, possibly with this member in it. So does
-// a commit. Returns the duration of one that has just ended, if it is short, at least compared with this leader's
-// delay.
+// No lease is renewed during an election. That takes a few syncs of a quorum, possibly with this member in it, and so
+// does a commit. Returns the duration of one that has just ended, if it is short or a fraction of this leader's delay.
 std::optional<uint64_t> Node::try_commit() {
   constexpr uint64_t kCommitsPerDelayMin = 10;
-  const uint64_t short_ticks = config_.election_ticks / 2;
+  const uint64_t took_max = std::max<uint64_t>(config_.election_ticks / 2, pace_.delay_ticks / kCommitsPerDelayMin);
   if (!trial_) {
     const bool waits_for_own_log =
-        commit_ <= durable_ && !hand_overs_.empty() && now_ - hand_overs_.front().tick > short_ticks;
+        commit_ <= durable_ && !hand_overs_.empty() && now_ - hand_overs_.front().tick > took_max;
     if (waits_for_own_log || now_ < next_trial_) return std::nullopt;  // another entry would only add to its work
     append_own(EntryType::kCommand, std::make_shared<const Bytes>());
     trial_ = {.index = log_.last_index(), .tick = now_};
@@ -94,9 +93,16 @@ std::optional<uint64_t> Node::try_commit() {
   if (commit_ < trial_->index) return std::nullopt;
   const uint64_t took = now_ - trial_->tick - 1;  // whole ticks
   trial_.reset();
-  if (took <= short_ticks || took * kCommitsPerDelayMin <= pace_.delay_ticks) return took;
-  next_trial_ = now_ + kCommitsPerDelayMin * std::min<uint64_t>(took, config_.election_ticks);
+  if (took <= took_max) return took;
+  // When the delay may have grown enough.
+  next_trial_ =
+      now_ + std::min(kCommitsPerDelayMin * took - pace_.delay_ticks, kCommitsPerDelayMin * config_.election_ticks);
   return std::nullopt;
+}
+
+void Node::forget_trials() {
+  trial_.reset();
+  next_trial_ = 0;
 }
 
 // A member that is unfit only because of earlier delays accepts the leader's choice.

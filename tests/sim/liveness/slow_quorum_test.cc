@@ -132,6 +132,19 @@ TEST(SlowQuorum, ALeaderWhoseStoreHangsStillVotesForItsSuccessor) {
   EXPECT_EQ(scenario.ready_leader(), other);
 }
 
+TEST(SlowQuorum, ALeaderWhoseStoreHangsIsReplacedAlthoughAllLogsAreSlowAndBusy) {
+  for (const bool one_is_down : {false, true}) {
+    Scenario scenario({});
+    const size_t old = scenario.await_leader();
+    ASSERT_TRUE(scenario.await_equal());
+    if (one_is_down) scenario.stop(scenario.follower(old, 1));
+    for (size_t node = 0; node < 3; ++node) set_sync(scenario, node, 600ms);
+    scenario.slow_down(old, "apply", Machine::kStopped);
+    write_for(scenario, scenario.follower(old), 30s, [] {});
+    EXPECT_NE(scenario.ready_leader().value_or(old), old) << one_is_down;
+  }
+}
+
 // The log has no work when it hangs, so only the store shows the fault.
 TEST(SlowQuorum, ALeaderWhoseIdleLogHangsTooStays) {
   Scenario scenario({});
