@@ -102,9 +102,14 @@ void SnapshotMaker::answer_requests() {
     auto answer = chunks_.read(*asked, parts_.clock.monotonic());
     if (!answer) {
       log_warn("a snapshot cannot be read", {{"error", answer.error().message}});
-      answer = PieceAnswer{.status = PieceAnswer::Status::kGone, .snapshot = asked->snapshot, .bytes = {}};
+      answer = PieceAnswer{
+          .status = PieceAnswer::Status::kGone, .snapshot = asked->snapshot, .offset = asked->offset, .bytes = {}};
     }
-    if (answer->status == PieceAnswer::Status::kGone) parts_.snapshot_gone(request.from);
+    if (answer->status == PieceAnswer::Status::kGone) {
+      if (std::erase_if(made_, [&](const MadeFile& made) { return made.info.at == asked->snapshot; }) > 0)
+        remove_file(asked->snapshot);
+      parts_.snapshot_gone(request.from);
+    }
     (void)parts_.send(request.from, encode(*answer));
   }
 }
@@ -182,6 +187,13 @@ void SnapshotMaker::abandon(const Error& error) {
   for (const Ask& ask : asks) ask.done(::fail(error));
 }
 
+void SnapshotMaker::remove_file(const Generation& at) {
+  chunks_.forget(at);
+  if (Status removed = parts_.disk.remove(snapshot_path(parts_.data_dir, at)); !removed) {
+    log_warn("could not remove a snapshot", {{"error", removed.error().message}});
+  }
+}
+
 // All but the newest. Returns when there may be another one to remove.
 Time SnapshotMaker::remove_unused() {
   const Time now = parts_.clock.monotonic();
@@ -196,11 +208,7 @@ Time SnapshotMaker::remove_unused() {
       kept.push_back(made);
       continue;
     }
-    chunks_.forget(at);
-    const std::string path = snapshot_path(parts_.data_dir, at);
-    if (Status removed = parts_.disk.remove(path); !removed) {
-      log_warn("could not remove a snapshot", {{"error", removed.error().message}});
-    }
+    remove_file(at);
   }
   made_ = std::move(kept);
   return next;

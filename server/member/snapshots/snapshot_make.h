@@ -68,6 +68,7 @@ class SnapshotMaker final : public Stage {
   Status continue_making();
   Status finish();
   void abandon(const Error& error);
+  void remove_file(const Generation& at);
   Time remove_unused();
 
   Parts parts_;

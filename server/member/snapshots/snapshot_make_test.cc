@@ -202,6 +202,16 @@ TEST_F(SnapshotMakerTest, AnswersWhoPulls) {
   EXPECT_EQ(decode_piece_answer(as_bytes(sent[5].second))->status, PieceAnswer::Status::kGone);
 }
 
+TEST_F(SnapshotMakerTest, ReplacesASnapshotThatCannotBeRead) {
+  run_to(100);
+  SnapshotMaker maker(leader_.maker_parts());
+  const Generation at = make_snapshot(maker, 1).value().at;
+  ASSERT_TRUE(disk_.remove(snapshot_path("data", at)));
+  maker.serve(2, encode(PieceRequest{.snapshot = at, .offset = 0, .bytes = 100}));
+  maker.step();
+  EXPECT_EQ(disk_.exists(snapshot_path("data", make_snapshot(maker, 1).value().at)), true);
+}
+
 TEST_F(SnapshotMakerTest, ACompactionMeanwhileIsPublishedAndItsRowsGoAfterwards) {
   std::vector<LogEntry> log;
   const auto add = [&](const conclavepb::Entry& entry) {
