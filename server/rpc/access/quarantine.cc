@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "apply/shape.h"
+
 namespace rpc {
 namespace {
 
@@ -18,6 +20,11 @@ constexpr const char* kNotAppliedForSdk = "etcdserver: not capable";
 
 bool is_diagnostic(const std::string& method) {
   return method.starts_with("/grpc.") || std::ranges::count(kDiagnosticMethods, method) > 0;
+}
+
+bool only_reads_keys(const std::string& method, const http::Message& request) {
+  if (method != "/etcdserverpb.KV/Txn") return method == kRangeMethod;
+  return apply::is_read_only(static_cast<const etcdserverpb::TxnRequest&>(request));
 }
 
 }  // namespace
@@ -37,7 +44,7 @@ http::UnaryHandler Quarantine::wrap(const std::string& method, http::UnaryHandle
     // These may take effect although they fail. A login may too, but its repeat only adds a token.
     if (method == "/etcdserverpb.Maintenance/Alarm" || (full && maintains)) return handler(std::move(call));
     call.reply.mark_repeatable_elsewhere();
-    if (is_diagnostic(method) || (full && method == kRangeMethod)) return handler(std::move(call));
+    if (is_diagnostic(method) || (full && only_reads_keys(method, *call.request))) return handler(std::move(call));
     if (full) return call.reply.fail(Code::kUnavailable, member::kErrorDiskFullRejected);
     refer_elsewhere(method, call.reply, serving.error());
   };

@@ -217,6 +217,22 @@ TEST_F(GateTest, AQuarantineMarksOnlyCallsThatAreSafeToRepeat) {
   }
 }
 
+TEST_F(GateTest, AQuarantineWithAFullDiskRunsOnlyTransactionsThatRead) {
+  Quarantine quarantine;
+  quarantine.guard(member);
+  member.serves = ::fail(Code::kUnavailable, "member is stalled");
+  member.now.out_of_space = true;
+  for (const bool writes : {false, true}) {
+    auto txn = std::make_unique<etcdserverpb::TxnRequest>();
+    txn->add_success()->mutable_request_range()->set_key("key");
+    if (writes) txn->add_failure()->mutable_request_put()->set_key("key");
+    bool ran = false;
+    handler = quarantine.wrap("/etcdserverpb.KV/Txn", [&ran](const http::UnaryCall&) { ran = true; });
+    handler({std::move(txn), info(""), {std::make_shared<Caught>(), 1}});
+    EXPECT_EQ(ran, !writes);
+  }
+}
+
 TEST(AuditRecords, EscapeAndLimitUsersText) {
   const AccessPlan plan{.demand = auth::on_keys(auth::Access::kWrite, "\"\n\\\xff\xc3\xa9", Bytes(600, 'z'))};
   EXPECT_EQ(format_audit_record({"a\x1b", "unix", "/m", plan, {}, 7}, std::chrono::milliseconds(86'400'005)),
