@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <ranges>
 
 #include "sim/requests/commands.h"
 
@@ -32,6 +33,9 @@ member::Time random_sync(SeededRandom& random) {
 }  // namespace
 
 void CombinedFaults::run() {
+  const auto stalled = [this](size_t node) { return cluster_.member(node).stall().has_value(); };
+  const auto recovered = [&] { return std::ranges::none_of(std::views::iota(size_t{0}, cluster_.size()), stalled); };
+  if (!cluster_.run_until(recovered, 30s)) return report("a member stays stalled after the earlier faults");
   const size_t leader = cluster_.leader().value_or(0);
   const uint64_t first_term = cluster_.member(leader).term();
   open_session(leader);
