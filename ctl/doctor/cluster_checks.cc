@@ -246,15 +246,7 @@ Findings check_versions(const Survey& survey) {
     if (!version.empty()) members_by_version[version].push_back(found.name());
   }
   if (members_by_version.empty()) return {{Severity::kUnknown, "no member reported its version"}};
-  if (members_by_version.size() == 1) {
-    Findings findings = {{Severity::kOk, members_by_version.begin()->first}};
-    if (std::ranges::any_of(survey.members, &MemberSurvey::can_enable_exactly_once)) {
-      findings.push_back({Severity::kOk, "every member supports exactly-once writes, but they are not enabled",
-                          "Enabling them ends rollbacks to 0.3.0 and earlier. Once you need none, run: conclavectl "
-                          "exactly-once enable"});
-    }
-    return findings;
-  }
+  if (members_by_version.size() == 1) return {{Severity::kOk, members_by_version.begin()->first}};
   std::vector<std::string> groups;
   groups.reserve(members_by_version.size());
   for (const auto& [version, names] : members_by_version) groups.push_back(version + " on " + join(names, ", "));

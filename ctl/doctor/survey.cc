@@ -21,12 +21,6 @@ struct EndpointProbe {
   std::optional<bool> auth_enabled = std::nullopt;
 };
 
-bool can_enable_exactly_once(const conclave::Maintenance& member, const std::optional<MetricsPage>& metrics) {
-  if (!metrics || metrics->value("conclave_once_enabled") != 0.0) return false;  // etcd and earlier releases lack it
-  const auto status = conclave::ClusterAdmin(member.client()).exactly_once_status();
-  return status && !status->enabled && status->obstacle.empty();
-}
-
 conclave::Result<conclave::HttpPage> fetch_page(MemberConnections& connections, const std::string& endpoint,
                                                 const char* path) {
   const auto member = connections.connect(endpoint);
@@ -95,7 +89,6 @@ EndpointProbe probe_endpoint(MemberConnections& connections, const std::string& 
       probe.found.read_error = read.error().message;
     if (probe.found.read_error.empty()) {
       if (const auto auth = conclave::AuthAdmin(member->client()).status()) probe.auth_enabled = auth->enabled;
-      probe.found.can_enable_exactly_once = can_enable_exactly_once(*member, probe.found.metrics);
     }
   }
   return probe;

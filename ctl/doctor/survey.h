@@ -27,7 +27,6 @@ struct MemberSurvey {
   std::string stall = {};     // which part makes no progress; empty unless the member is stalled
   bool login_failed = false;  // although the member returned its metrics
   bool awaits_auth = false;   // --require-auth makes it refuse data requests
-  bool can_enable_exactly_once = false;
   conclave::Result<std::vector<conclave::ClientLoad>> clients =
       conclave::fail(conclave::Code::kUnavailable, "no response");
 

@@ -55,13 +55,6 @@ struct Alarm {
   friend bool operator==(const Alarm&, const Alarm&) = default;
 };
 
-// The state of exactly-once writes in a cluster.
-struct ExactlyOnceStatus {
-  bool enabled = false;
-  std::int64_t clients = 0;   // registered client IDs
-  std::string obstacle = {};  // why enabling would fail now; empty if it would succeed, or is done
-};
-
 // Thread-safe and cheap to copy.
 class ClusterAdmin {
  public:
@@ -82,13 +75,6 @@ class ClusterAdmin {
 
   // All leases of the cluster, whatever the client's key_prefix.
   Result<std::vector<LeaseId>> leases(const CallOptions& call = {}) const;
-
-  // Returns whether the cluster has enabled exactly-once writes. kUnimplemented from etcd and Conclave up to 0.3.0.
-  Result<ExactlyOnceStatus> exactly_once_status(const CallOptions& call = {}) const;
-  // Enables them permanently: Conclave up to 0.3.0 can then neither join the cluster nor open its data or backups.
-  // Succeeds if they are enabled already, so it can be repeated. kFailedPrecondition, naming a member, unless every
-  // member is known to support them. kUnimplemented as above.
-  Status enable_exactly_once(const CallOptions& call = {}) const;
 
  private:
   Client client_;

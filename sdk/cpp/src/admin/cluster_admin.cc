@@ -53,18 +53,6 @@ Result<internal::Reply> change_members(const Client& client, const char* path, c
   return reply;
 }
 
-Result<internal::Reply> call_exactly_once_route(const Client& client, const char* path, internal::Effect effect,
-                                                const CallOptions& call) {
-  auto reply = internal::Access::core(client).call(
-      json_request(internal::method::administrative(path), Json::object(), effect), call);
-  if (reply) return reply;
-  const ErrorDetail& detail = reply.error().detail;
-  if (detail.cause != ErrorCause::kNoSuchRoute && detail.http_status != 404) return reply;
-  return fail(Code::kUnimplemented, reply.error().endpoint +
-                                        " does not support exactly-once writes; they need a client port of a "
-                                        "Conclave release after 0.3.0, and a proxy must forward /v3/once/");
-}
-
 }  // namespace
 
 std::string_view to_string(AlarmType type) noexcept { return type == AlarmType::kCorrupt ? "CORRUPT" : "NOSPACE"; }
@@ -131,20 +119,6 @@ Result<std::vector<LeaseId>> ClusterAdmin::leases(const CallOptions& call) const
   std::vector<LeaseId> ids;
   for (const Json& lease : reply->json["leases"].items()) ids.push_back(LeaseId{lease["ID"].integer()});
   return ids;
-}
-
-Result<ExactlyOnceStatus> ClusterAdmin::exactly_once_status(const CallOptions& call) const {
-  const auto reply = call_exactly_once_route(client_, "/v3/once/status", internal::Effect::kNone, call);
-  if (!reply) return fail(reply.error());
-  return ExactlyOnceStatus{.enabled = reply->json["enabled"].boolean(),
-                           .clients = reply->json["clients"].integer(),
-                           .obstacle = reply->json["obstacle"].text()};
-}
-
-Status ClusterAdmin::enable_exactly_once(const CallOptions& call) const {
-  const auto reply = call_exactly_once_route(client_, "/v3/once/enable", internal::Effect::kIdempotent, call);
-  if (!reply) return fail(reply.error());
-  return {};
 }
 
 }  // namespace v1
