@@ -1,6 +1,5 @@
 #include "ctl/cli/input.h"
 
-#include <poll.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -14,9 +13,16 @@
 namespace ctl {
 namespace {
 
-void check_input_size(const std::string& text) {
-  if (text.size() > kInputBytesMax)
-    throw Failure(Exit::kInvalidInput, "the input exceeds the limit of " + human_bytes(kInputBytesMax));
+constexpr std::size_t kPasswordInputBytesMax = 4096;
+
+Failure input_too_large(const std::string& subject, std::size_t bytes_max) {
+  return Failure(Exit::kInvalidInput, subject + " exceeds the limit of " + std::to_string(bytes_max) + " bytes");
+}
+
+// The number of digits that follow a backslash and `kind`, in JSON and in the quoted strings of txn.
+std::size_t escape_digits(int kind) {
+  if (kind >= '0' && kind <= '7') return 2;
+  return kind == 'x' ? 2 : kind == 'u' ? 4 : 0;
 }
 
 // Turns echo off for its lifetime, and restores it if a signal ends the program.
@@ -56,34 +62,41 @@ struct CloseStream {
   void operator()(std::FILE* file) const { std::fclose(file); }
 };
 
-std::string read_to_end(std::FILE* file, const std::string& name, std::size_t bytes_max = kInputBytesMax) {
+std::string read_to_end(std::FILE* file, const std::string& name, std::size_t bytes_max) {
   std::string text;
   std::array<char, 65536> buffer{};
   while (std::feof(file) == 0) {
     text.append(buffer.data(), std::fread(buffer.data(), 1, buffer.size(), file));
     if (std::ferror(file) != 0) throw io_failure("cannot read " + name);
-    check_input_size(text);
-    if (text.size() > bytes_max)
-      throw Failure(Exit::kInvalidInput, name + " exceeds the limit of " + std::to_string(bytes_max) + " bytes");
+    if (text.size() > bytes_max) throw input_too_large(name, bytes_max);
   }
   return text;
 }
 
 }  // namespace
 
-std::string read_standard_input() { return read_to_end(stdin, "standard input"); }
+std::string read_standard_input() { return read_to_end(stdin, "standard input", kWriteBytesMax); }
 
-std::optional<std::string> read_line(std::FILE* file) {
+std::optional<std::string> LineReader::next() {
   std::string line;
-  int next = 0;
-  while ((next = getc_unlocked(file)) != EOF && next != '\n') {
-    line += static_cast<char>(next);
-    check_input_size(line);
+  std::size_t escape_end = 0;
+  bool after_backslash = false;
+  int byte = 0;
+  while ((byte = getc_unlocked(file_)) != EOF && byte != '\n') {
+    line += static_cast<char>(byte);
+    if (std::exchange(after_backslash, false)) escape_end = line.size() + escape_digits(byte);
+    if (line.size() <= escape_end) continue;
+    if (++bytes_ > bytes_max_) throw input_too_large(subject_, bytes_max_);
+    after_backslash = byte == '\\';
   }
-  if (std::ferror(file) != 0) throw io_failure("cannot read the input");
-  if (next == EOF && line.empty()) return std::nullopt;
+  if (std::ferror(file_) != 0) throw io_failure("cannot read " + subject_);
+  if (byte == EOF && line.empty()) return std::nullopt;
   if (line.ends_with('\r')) line.pop_back();
   return line;
+}
+
+std::string read_password_line(std::FILE* file) {
+  return LineReader(file, "the password", kPasswordInputBytesMax).next().value_or("");
 }
 
 std::string bare_password(std::string text) {
@@ -97,16 +110,11 @@ std::string read_file(const std::string& path, std::size_t bytes_max) {
   return read_to_end(file.get(), path, bytes_max);
 }
 
-std::string read_password_file(const std::string& path) { return bare_password(read_file(path, kInputBytesMax)); }
+std::string read_password_file(const std::string& path) {
+  return bare_password(read_file(path, kPasswordInputBytesMax));
+}
 
 bool is_typed_on_terminal() { return isatty(STDERR_FILENO) == 1 && tcgetpgrp(STDIN_FILENO) == getpid(); }
-
-bool confirm(const std::string& warning) {
-  constexpr int kTimeoutMs = 60'000;
-  print_diagnostic(warning + " Type \"yes\" to continue:");
-  pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
-  return poll(&input, 1, kTimeoutMs) == 1 && read_line() == "yes";
-}
 
 std::string prompt_password(std::string_view prompt) {
   const std::unique_ptr<std::FILE, CloseStream> terminal(std::fopen("/dev/tty", "r+e"));
@@ -116,7 +124,7 @@ std::string prompt_password(std::string_view prompt) {
   const HiddenEcho hidden(fileno(terminal.get()));
   const std::string text = escape(prompt);
   if (write(fileno(terminal.get()), text.data(), text.size()) < 0) throw io_failure("cannot write to the terminal");
-  std::string password = read_line(terminal.get()).value_or("");
+  std::string password = read_password_line(terminal.get());
   if (password.empty()) throw Failure(Exit::kBadArguments, "the password is empty");
   return password;
 }

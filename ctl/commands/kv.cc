@@ -67,6 +67,14 @@ conclave::Op::Put put_request(const Arguments& arguments, bool may_read_input) {
 
 conclave::Op::Delete del_request(const Arguments& arguments) {
   const conclave::RangeOptions range = selected_keys(arguments);
+  // An empty KEY is usually an unset variable. A zero byte is the smallest key.
+  const bool from_first_key =
+      range.range_end.empty() ? range.prefix && range.key.empty() : range.key <= std::string(1, '\0');
+  if (from_first_key && !arguments.flag("yes")) {
+    throw Failure(Exit::kBadArguments, std::string("this would delete all keys") +
+                                           (arguments.positional.size() > 1 ? " before RANGE_END" : "") +
+                                           "; check KEY, or pass --yes");
+  }
   return {.key = range.key,
           .options = {.prefix = range.prefix, .range_end = range.range_end, .prev_kv = arguments.flag("prev-kv")}};
 }
@@ -127,19 +135,11 @@ std::int64_t delete_batch_keys(const Arguments& arguments, const conclave::Op::D
   return keys;
 }
 
-void confirm_deleting_everything(Context& context) {
-  const conclave::ClientOptions& options = context.options();
-  const std::string keys = options.key_prefix.empty() ? "ALL keys" : "ALL keys under \"" + options.key_prefix + "\"";
-  if (!confirm("This deletes " + keys + " on " + join(options.endpoints, ",") + "."))
-    throw Failure(Exit::kError, "the delete was not confirmed; nothing was deleted. In a script, pass --yes");
-}
-
 void run_del(Context& context, const Arguments& arguments) {
   const conclave::Op::Delete del = del_request(arguments);
   const std::int64_t batch_keys = delete_batch_keys(arguments, del);
   const conclave::Client& client = context.client();
   const bool guided = (del.options.prefix || !del.options.range_end.empty()) && is_typed_on_terminal();
-  if (guided && del.key.empty() && del.options.prefix && !arguments.flag("yes")) confirm_deleting_everything(context);
   if (arguments.positional.size() > 1 && !arguments.flag("range")) {
     warn("all keys from \"" + del.key + "\" up to \"" + del.options.range_end +
          "\" will be deleted in 2 seconds. Interrupt the command to cancel, or pass --range to skip this delay.");
@@ -233,15 +233,15 @@ std::vector<Command> kv_commands() {
            .max_arguments = 2,
            .summary = "Delete a key or a range of keys",
            .details = "A range is deleted atomically, in one revision, unless --batch-size is given. One revision can "
-                      "change 1048575 keys at most. Typed on a terminal, the command asks before it deletes all "
-                      "keys, and prints how to undo the delete of a range.",
+                      "change 1048575 keys at most. A range with an empty KEY needs --yes. Typed on a terminal, the "
+                      "command prints how to undo the delete of a range.",
            .example = "conclavectl del app/ --prefix\nconclavectl del events/ --prefix --batch-size 10000",
            .options = {{.name = "prefix", .help = "Delete the keys that start with KEY"},
                        {.name = "from-key", .help = "Delete KEY and all keys after it"},
                        {.name = "prev-kv", .help = "Print the deleted keys and values"},
                        {.name = "batch-size", .value = "COUNT", .help = "Delete COUNT keys per revision; not atomic"},
                        {.name = "range", .help = "Delete up to RANGE_END without the warning and its 2 s delay"},
-                       {.name = "yes", .help = "Delete all keys without asking, even on a terminal"}},
+                       {.name = "yes", .help = "Allow an empty KEY, which selects all keys"}},
            .run = run_del},
           {.name = "compaction",
            .aliases = {"compact"},

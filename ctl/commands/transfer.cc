@@ -106,6 +106,7 @@ std::string import_summary(const Importer::Counts& counts) {
   std::string text = "Imported " + std::to_string(counts.written) + " keys";
   if (counts.unchanged != 0) text += "; already present: " + std::to_string(counts.unchanged);
   if (counts.expired != 0) text += "; expired: " + std::to_string(counts.expired);
+  if (counts.too_large != 0) text += "; too large: " + std::to_string(counts.too_large);
   return text;
 }
 
@@ -139,10 +140,13 @@ void run_import(Context& context, const Arguments& arguments) {
   }
   print_line(import_summary(counts));
   flush_output();
-  if (counts.conflicts == 0) return;
-  throw Failure(Exit::kError,
-                "keys that exist with another value were left alone: " + std::to_string(counts.conflicts) +
-                    ", starting with \"" + counts.first_conflict + "\"; pass --overwrite to replace them");
+  std::vector<std::string> problems;
+  if (counts.conflicts != 0) {
+    problems.push_back("keys that exist with another value were left alone: " + std::to_string(counts.conflicts) +
+                       ", starting with \"" + counts.first_conflict + "\"; pass --overwrite to replace them");
+  }
+  if (counts.too_large != 0) problems.push_back(too_large_message(counts));
+  if (!problems.empty()) throw Failure(Exit::kError, join(problems, "; "));
 }
 
 std::vector<Command> transfer_commands() {

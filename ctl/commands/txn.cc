@@ -90,19 +90,19 @@ conclave::Txn read_txn(bool interactive) {
   const bool typed = interactive || isatty(STDIN_FILENO) == 1;
   conclave::Txn txn;
   std::size_t section = 0;
-  std::size_t bytes = 0;
+  LineReader lines(stdin, "the transaction", kRequestTextBytesMax);
   if (interactive) print_line(kTxnSections[0]);
   for (std::size_t number = 1; !typed || section < kTxnSections.size(); ++number) {
     flush_output();
-    const auto line = read_line();
+    const auto line = lines.next();
     if (!line && !typed && section + 1 >= kTxnSections.size()) break;
     if (!line) {
       throw Failure(Exit::kInvalidInput,
                     "the transaction is incomplete: the comparisons and each list of requests end with an empty line");
     }
-    bytes += line->size();
-    if (number > kTxnLinesMax || bytes > kInputBytesMax)
-      throw Failure(Exit::kInvalidInput, "the transaction is too large");
+    if (number > kTxnLinesMax)
+      throw Failure(Exit::kInvalidInput,
+                    "the transaction exceeds the limit of " + std::to_string(kTxnLinesMax) + " lines");
     if (trim(*line).empty()) {
       if (++section < kTxnSections.size() && interactive) print_line(kTxnSections.at(section));
       continue;

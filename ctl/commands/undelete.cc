@@ -117,6 +117,7 @@ void restore_deleted(Context& context, const conclave::RangeOptions& range, cons
   const auto summary = [&tally, &counts = importer.counts()] {
     tally.keys = counts.written;
     if (const auto raced = counts.unchanged + counts.conflicts) tally.skipped["exists"] += raced;
+    if (counts.too_large != 0) tally.skipped["too large"] = counts.too_large;
     return tally.summary("Restored");
   };
   try {
@@ -136,6 +137,7 @@ void restore_deleted(Context& context, const conclave::RangeOptions& range, cons
     throw;
   }
   print_line(summary());
+  if (importer.counts().too_large != 0) throw Failure(Exit::kError, too_large_message(importer.counts()));
 }
 
 void run_undelete(Context& context, const Arguments& arguments) {

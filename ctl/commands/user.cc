@@ -15,7 +15,7 @@ std::string read_new_password(const Arguments& arguments, const std::string& use
     throw Failure(Exit::kBadArguments, "--new-user-password and --new-user-password-file cannot be combined");
   if (arguments.given("new-user-password")) return arguments.text("new-user-password");
   if (arguments.given("new-user-password-file")) return read_password_file(arguments.text("new-user-password-file"));
-  if (!arguments.flag("interactive")) return bare_password(read_line().value_or(""));
+  if (!arguments.flag("interactive")) return bare_password(read_password_line(stdin));
   std::string password = prompt_password("Password of " + user + ": ");
   if (password != prompt_password("Type password of " + user + " again for confirmation: "))
     throw Failure(Exit::kBadArguments, "the passwords differ");

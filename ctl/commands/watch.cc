@@ -174,7 +174,7 @@ void watch_interactively(Context& context) {
     bool busy = false;
     for (PrintedWatch& watch : watches) busy = watch.step(std::chrono::milliseconds(1)) || busy;
     if (poll(&input, 1, busy ? 0 : static_cast<int>(kInputPollInterval.count())) <= 0) continue;
-    const auto line = read_line();
+    const auto line = LineReader(stdin, "the input line", kRequestTextBytesMax).next();
     if (!line) input.fd = -1;
     try {
       handle_watch_line(context, line.value_or(""), watches);

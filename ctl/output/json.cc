@@ -5,7 +5,11 @@
 
 namespace ctl {
 
-void print_json(const Json& value) { print_line(value.dump(-1, ' ', false, Json::error_handler_t::replace)); }
+std::string json_line(const Json& value) {
+  return escape_json(value.dump(-1, ' ', false, Json::error_handler_t::replace)) + "\n";
+}
+
+void print_json(const Json& value) { print(json_line(value)); }
 
 Json without_empty(const Json& object) {
   Json kept = Json::object();

@@ -11,7 +11,9 @@ namespace ctl {
 
 using Json = nlohmann::ordered_json;
 
-void print_json(const Json& value);  // one line; invalid UTF-8 becomes U+FFFD
+// One line with its line feed. Control characters are escaped, and invalid UTF-8 becomes U+FFFD.
+std::string json_line(const Json& value);
+void print_json(const Json& value);
 
 // Removes the object's fields that are null, false, zero, "" or [].
 Json without_empty(const Json& object);

@@ -19,15 +19,21 @@ namespace {
 struct Character {
   std::size_t bytes = 1;
   int columns = -1;  // negative: not printable
+  wchar_t code = 0;
 };
+
+// Unicode's control characters (Cc), its Bidi_Control characters, and the line and paragraph separators.
+bool is_control_code(wchar_t code) {
+  return code < 0x20 || (code >= 0x7F && code <= 0x9F) || code == 0x61C || code == 0x200E || code == 0x200F ||
+         (code >= 0x2028 && code <= 0x202E) || (code >= 0x2066 && code <= 0x2069);
+}
 
 Character first_character(std::string_view text) {
   wchar_t code = 0;
   std::mbstate_t state{};
   const std::size_t bytes = std::mbrtowc(&code, text.data(), text.size(), &state);
   if (bytes == 0 || bytes > text.size()) return {};
-  const bool reorders = (code >= 0x2028 && code <= 0x202E) || (code >= 0x2066 && code <= 0x2069);
-  return {.bytes = bytes, .columns = reorders ? -1 : wcwidth(code)};
+  return {.bytes = bytes, .columns = is_control_code(code) ? -1 : wcwidth(code), .code = code};
 }
 
 std::string escape_byte(char byte) {
@@ -85,6 +91,23 @@ std::string escape(std::string_view bytes) {
     bytes.remove_prefix(character.bytes);
   }
   return text;
+}
+
+std::string escape_json(std::string_view json) {
+  std::string text;
+  while (true) {
+    const auto plain = std::ranges::find_if(json, [](unsigned char byte) { return byte >= 0x7F; }) - json.begin();
+    text += json.substr(0, plain);
+    json.remove_prefix(plain);
+    if (json.empty()) return text;
+    const Character character = first_character(json);
+    if (character.code != 0 && is_control_code(character.code)) {
+      text += "\\u" + pad_left(hex_id(character.code), 4, '0');
+    } else {
+      text += json.substr(0, character.bytes);
+    }
+    json.remove_prefix(character.bytes);
+  }
 }
 
 std::size_t display_width(std::string_view escaped) {

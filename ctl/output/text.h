@@ -24,8 +24,10 @@ void queue_diagnostics();
 // Writes a server's start message to stdout, without waiting for a reader that is blocked. Call it once.
 void print_banner(const std::string& line);
 
-// Replaces control characters, text direction overrides and invalid UTF-8 with \n, \r, \t or \xNN.
+// Replaces control characters, text direction controls and invalid UTF-8 with \n, \r, \t or \xNN.
 std::string escape(std::string_view bytes);
+// Replaces the control characters that JSON allows in a string with \uNNNN. The result decodes to the same value.
+std::string escape_json(std::string_view json);
 std::size_t display_width(std::string_view escaped);  // in terminal columns
 
 std::string join(const std::vector<std::string>& items, std::string_view separator);

@@ -19,6 +19,8 @@ namespace {
 constexpr int kExportVersion = 1;
 constexpr double kExportTtlMax = 9e9;
 constexpr int kExportElementsMax = 256;  // names, values and brackets in one line
+constexpr std::size_t kExportLineBytesMax = std::size_t{22}
+                                            << 20U;  // the largest write in base64, and the other fields
 
 // Text stays readable. Other bytes go to the field NAME_base64.
 void set_export_bytes(Json& record, const std::string& name, const std::string& bytes) {
@@ -92,7 +94,7 @@ ExportedKey parse_exported_key(const Json& record) {
 std::string export_header_line(conclave::Revision revision, const std::string& prefix) {
   Json record = {{"conclave_export", kExportVersion}, {"revision", number(revision)}};
   set_export_bytes(record, "prefix", prefix);
-  return record.dump() + "\n";
+  return json_line(record);
 }
 
 std::string export_key_line(const ExportedKey& key) {
@@ -106,7 +108,7 @@ std::string export_key_line(const ExportedKey& key) {
     record["lease"] = hex_id(static_cast<std::uint64_t>(key.kv.lease));
     record["ttl"] = key.ttl.count();
   }
-  return record.dump() + "\n";
+  return json_line(record);
 }
 
 std::string export_end_line(std::uint64_t keys) { return Json{{"end", true}, {"keys", keys}}.dump() + "\n"; }
@@ -151,13 +153,15 @@ std::optional<ExportedKey> ExportReader::read_record(std::string_view line) {
 }
 
 std::optional<ExportedKey> ExportReader::next() {
-  while (const auto line = read_line(file_)) {
-    ++line_number_;
+  while (true) {
+    const std::string place = name_ + ", line " + std::to_string(++line_number_);
+    const auto line = LineReader(file_, place, kExportLineBytesMax).next();
+    if (!line) break;
     if (trim(*line).empty()) continue;
     try {
       if (auto key = read_record(trim(*line))) return key;
     } catch (const std::runtime_error& error) {
-      throw Failure(Exit::kInvalidInput, name_ + ", line " + std::to_string(line_number_) + ": " + error.what());
+      throw Failure(Exit::kInvalidInput, place + ": " + error.what());
     }
   }
   if (has_header_ && !has_end_) throw Failure(Exit::kInvalidInput, name_ + " is truncated: it has no end line");

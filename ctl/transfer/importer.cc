@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "conclave/lease.h"
+#include "ctl/output/text.h"
 
 namespace ctl {
 namespace {
@@ -11,7 +12,19 @@ namespace {
 constexpr std::size_t kImportBatchKeys = 128;
 constexpr std::size_t kImportBatchBytes = 512 << 10;
 
+// The codes of these errors also stand for a full quota or a failed login, which affect every key.
+bool exceeds_request_limit(const conclave::Error& error) {
+  return error.message.starts_with("etcdserver: request is too large") ||
+         error.message.starts_with("grpc: received message larger than max") ||
+         error.message.starts_with("HTTP status 413 ");
+}
+
 }  // namespace
+
+std::string too_large_message(const Importer::Counts& counts) {
+  return "keys that exceed the request size limit were not written: " + std::to_string(counts.too_large) +
+         "; raise --max-request-bytes on the members, and repeat the command";
+}
 
 void Importer::add(ExportedKey key) {
   if (number(key.kv.lease) != 0) {
@@ -93,6 +106,10 @@ void Importer::write(Batch::const_iterator first, Batch::const_iterator last) {
     write(middle, last);
   } else if (lease_expired && number(first->second.lease) != 0) {
     ++counts_.expired;
+  } else if (size == 1 && exceeds_request_limit(error)) {
+    ++counts_.too_large;
+    print_diagnostic("Cannot write \"" + first->first + "\" with its value of " +
+                     std::to_string(first->second.value.size()) + " bytes: " + error.message);
   } else {
     error.message = "cannot write \"" + first->first + (size > 1 ? "\" and later keys: " : "\": ") + error.message;
     throw conclave::Exception(std::move(error));

@@ -17,6 +17,7 @@ class Importer {
     std::uint64_t written = 0;
     std::uint64_t unchanged = 0;  // already there with the same value
     std::uint64_t expired = 0;
+    std::uint64_t too_large = 0;  // refused by the server, and named on stderr
     std::uint64_t conflicts = 0;  // already there with another value, and left alone
     std::string first_conflict = {};
   };
@@ -43,5 +44,7 @@ class Importer {
   std::set<conclave::LeaseId> unused_leases_;
   Counts counts_;
 };
+
+std::string too_large_message(const Importer::Counts& counts);  // the error for counts.too_large
 
 }  // namespace ctl

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from accounts import FAST_HASHES, add_user, call, enable_auth, password, prefix
 from cluster import Cluster
 from console_client import Console
-from ctl_harness import SERVER, TIMEOUT, ClusterTest, Ctl, etcd_program
+from ctl_harness import SERVER, TIMEOUT, ClusterTest, Ctl, etcd_program, read_until
 
 
 def encoded(value):
@@ -139,6 +139,11 @@ class EtcdRoutes(Routes):
 
 class Protection(ClusterTest):
     write = json.dumps({"key": "guarded", "value": "", "mod_revision": 0})
+
+    def test_the_log_escapes_control_characters(self):
+        console = Console(self, self.ctl)
+        console.post("key/put", key="logged\x9b\u200f\u202e", value="", mod_revision=0)
+        self.assertIn(rb'key="logged\xc2\x9b\xe2\x80\x8f\xe2\x80\xae"', read_until(console.process.stderr.fileno(), b": done\n"))
 
     def test_foreign_hosts_origins_and_bad_requests_change_nothing(self):
         console = Console(self, self.ctl, "--allow-host", "Console.test")

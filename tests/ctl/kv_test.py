@@ -33,6 +33,26 @@ class KeyValue(ClusterTest):
                           [" table/日本    ", " é" + " " * 30]])
         self.assertEqual(self.ctl("get", "table/", "--prefix", "--count-only"), "2\n")
 
+    def test_control_characters_are_escaped(self):
+        controls = "\x7f\x80\x9b\x9f\u061c\u200e\u200f\u2028\u2029\u202a\u202e\u2066\u2069"
+        name = f"é\\{controls}\xa0日"
+        in_json = r"é\\\u007f\u0080\u009b\u009f\u061c\u200e\u200f\u2028\u2029\u202a\u202e\u2066\u2069" + "\xa0日"
+        in_text = "é\\" + "".join(f"\\x{byte:02x}" for byte in controls.encode()) + "\xa0日"
+        self.ctl("role", "add", name)
+        self.ctl("put", f"controls/{name}", name)
+        with self.subTest("json"):
+            roles = self.ctl("role", "list", "-w", "json")
+            self.assertIn(f'"roles":["{in_json}"]', roles)
+            self.assertEqual(json.loads(roles)["roles"], [name])
+        with self.subTest("export"):
+            exported = self.ctl("export", "--prefix", f"controls/{name}")
+            self.assertEqual(exported.count(in_json), 3)
+            self.assertEqual(self.ctl("import", stdin=exported), "Imported 0 keys; already present: 1\n")
+        with self.subTest("text"):
+            self.assertEqual(self.ctl("role", "list"), in_text + "\n")
+            self.assertEqual(self.ctl("get", "controls/", "--prefix", "-w", "table").count(in_text), 2)
+            self.assertIn(in_text, self.ctl.fails(128, name))
+
     def test_unsupported_format_changes_nothing(self):
         self.assertIn("no table output", self.ctl.fails(4, "put", "unwritten", "v", "-w", "table"))
         self.assertEqual(self.ctl("get", "unwritten"), "")
@@ -47,6 +67,26 @@ class KeyValue(ClusterTest):
         Ctl(self.members, env={"CONCLAVE_KEY_PREFIX": "team/"})("put", "k", "v")
         self.assertEqual(self.ctl("get", "team/k"), "team/k\nv\n")
         self.assertEqual(self.ctl("--key-prefix", "team/", "get", "", "--from-key"), "k\nv\n")
+
+
+class DeleteEverything(ClusterTest):
+    def test_a_range_from_the_first_key_needs_yes(self):
+        for arguments in (["", "--prefix"], ["", "--from-key"], ["", "--prefix", "--batch-size=1"], ["", "z", "--range"],
+                          ["", "z"], ["", "--prefix", "--yes=false"], ["", "--prefix", "--key-prefix=a"]):
+            with self.subTest(arguments):
+                self.ctl("put", "app", "v")
+                self.assertRegex(self.ctl.fails(128, "del", *arguments), "would delete all keys.* --yes")
+                self.assertEqual(self.ctl("get", "app"), "app\nv\n")
+                self.assertEqual(self.ctl("del", *arguments, "--yes"), "1\n")
+
+    def test_in_a_transaction(self):
+        for keys in ('"" --prefix', '"" --from-key', '"" z', r'"" "\x00"', r'"\x00" "\x00"', r'"\x00" --from-key'):
+            with self.subTest(keys):
+                self.ctl("put", "app", "v")
+                for text in (f"\ndel {keys}\n\n\n", f'mod("app") = "0"\n\n\ndel {keys}\n\n'):
+                    self.assertRegex(self.ctl.fails(3, "txn", stdin=text), r"line \d: .* all keys.* --yes")
+                self.assertEqual(self.ctl("get", "app"), "app\nv\n")
+                self.assertEqual(self.ctl("txn", stdin=f"\ndel {keys} --yes\n\n\n"), "SUCCESS\n\n1\n")
 
 
 class BatchDelete(ClusterTest):
@@ -90,9 +130,9 @@ class BatchDelete(ClusterTest):
         self.ctl("put", "r/", "v")
         self.ctl("put", "r0", "after")
         inside = Ctl(self.members, "--key-prefix=r/")
-        self.assertEqual(inside("del", "", "03", "--range", "--batch-size", 1), "4\n")
+        self.assertEqual(inside("del", "", "03", "--range", "--yes", "--batch-size", 1), "4\n")
         self.assertEqual(inside("del", "05", "--from-key", "--batch-size", 3), "4\n")
-        self.assertEqual(inside("del", "", "--prefix", "--batch-size", 1), "2\n")
+        self.assertEqual(inside("del", "", "--prefix", "--yes", "--batch-size", 1), "2\n")
         self.assertEqual(self.ctl("get", "r", "--prefix"), "r0\nafter\n")
 
     def test_failure_reports_the_progress(self):

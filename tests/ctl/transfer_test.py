@@ -9,6 +9,7 @@ from pathlib import Path
 
 from cluster import Cluster
 from ctl_harness import SERVER, TIMEOUT, ClusterTest, Ctl, etcd_program, read_until
+from member_states import QUOTA_FLAGS, exhaust_quota
 from terminal import Terminal
 
 GOLDEN = Path(__file__).with_name("export-1.jsonl")
@@ -104,6 +105,19 @@ class Transfer(ClusterTest):
         self.assertEqual(stored(self.ctl, "c/"), {b"c/new": b"0", b"c/other": b"mine", b"c/same": b"1"})
         self.ctl("import", "--overwrite", stdin=update)
         self.assertEqual(stored(self.ctl, "c/")[b"c/other"], b"theirs")
+
+    def test_values_that_the_server_refuses_do_not_stop_the_others(self):
+        small = {b"big/a": b"1", b"big/c": b"2", b"big/e": b"3"}
+        large = {b"big/b": b"x" * 1_600_000, b"big/d": b"x" * 2_200_000}  # above the request and the message limit
+        done = self.ctl.run("import", stdin=lines(dict(sorted((small | large).items()))), code=1)
+        self.assertEqual((done.stdout, stored(self.ctl, "big/")), ("Imported 3 keys; too large: 2\n", small))
+        self.assertRegex(done.stderr, r'"big/b" with its value of 1600000 bytes: .*\n.*"big/d" with its value of 2200000 bytes')
+
+    def test_a_full_quota_stops_the_import(self):
+        with Cluster(SERVER, 1, flags=QUOTA_FLAGS) as cluster:
+            exhaust_quota(*cluster)
+            errors = Ctl(cluster).fails(1, "import", stdin=lines({b"a": b"1", b"b": b"2"}))
+        self.assertRegex(errors, r'^Imported 0 keys before the error.*\nError: cannot write "a": .*space exceeded')
 
     def test_bom_crlf_and_expired_keys(self):
         text = '\ufeff{"key": "v/a", "value": "1"} \r\n\r\n{"key": "v/b", "value": "", "lease": "A", "ttl": 0.0}'

@@ -109,7 +109,7 @@ class Procedure(unittest.TestCase):
             ctl("config", "publish", "config/a/", "--set", f"k={value}")
         data, history = stored(ctl), ctl("config", "history", "config/a/")
         ctl("backup", "run", "--location", self.enterContext(tempfile.TemporaryDirectory()))
-        ctl("undelete", "", "--rev", delete(ctl, "", "--prefix"))
+        ctl("undelete", "", "--rev", delete(ctl, "", "--prefix", "--yes"))
         self.assertEqual(stored(ctl), data)
         self.assertIn("; backup record: 1", ctl("undelete", "", "--rev", listed(ctl, "")[-1][0]))
         self.assertEqual(ctl("config", "history", "config/a/"), history)
@@ -156,7 +156,7 @@ class Restore(ClusterTest):
         self.assertIn("cannot be combined with --rev", refused.stderr)
 
     def test_a_restore_that_would_fill_the_quota_goes_through_a_file(self):
-        ctl = Ctl(self.enterContext(Cluster(SERVER, 1, flags=["--quota-backend-bytes=4000000", "--auto-compaction-before-quota"])))
+        ctl = Ctl(self.enterContext(Cluster(SERVER, 1, flags=["--quota-backend-bytes=4000000"])))
         data = fill(ctl, numbered("rows/", 200, "x" * 10_000))
         ctl("put", "rows/lock", "held", "--lease", ctl("lease", "grant", 3600).split()[1])
         mistake = delete(ctl, "rows/", "--prefix")
@@ -175,6 +175,15 @@ class Restore(ClusterTest):
         data = fill(self.ctl, numbered("large/", 8, "x" * 1_200_000))
         self.ctl("undelete", "large/", "--rev", delete(self.ctl, "large/", "--prefix"))
         self.assertTrue(stored(self.ctl, "large/") == data)
+
+    def test_a_value_too_large_to_restore_does_not_stop_the_others(self):
+        data = fill(self.ctl, {"full/a": "v", "full/c": "v", "full/e": "v"})
+        for key in ("full/b", "full/d"):
+            self.ctl("put", key, stdin="x" * 1_572_848)
+        done = self.ctl.run("undelete", "full/", "--rev", delete(self.ctl, "full/", "--prefix"), code=1)
+        self.assertEqual((done.stdout, stored(self.ctl, "full/")), ("Restored 3 keys; too large: 2\n", data))
+        self.assertEqual(re.findall(r'"(.*)" with its value of 1572848 bytes', done.stderr), ["full/b", "full/d"])
+        self.assertIn("raise --max-request-bytes", done.stderr)
 
     def paused_restore(self, ctl, prefix):
         """Starts a restore that blocks on its debug output after its first writes, until stderr is read."""
@@ -230,32 +239,24 @@ class OnTerminal(ClusterTest):
         environment = Ctl().env | {"PATH": f"{Path(CTL).parent}:{os.environ['PATH']}"} | variables
         return subprocess.check_output(["bash", "-c", line], env=environment, text=True, timeout=TIMEOUT)
 
-    def test_deleting_everything_is_confirmed(self):
+    def test_deleting_everything_needs_yes_and_can_be_undone(self):
         fill(self.ctl, {"a": "v", "b": "v"})
         data = stored(self.ctl)
         for options in (["--prefix"], ["--from-key"], ["--prefix", "--batch-size=1"]):
-            for answer in ("\n", "y\n", "\x04"):
-                terminal = Terminal(self, self.ctl, "del", "", *options)
-                terminal.answer('Type "yes"', answer)
-                self.assertEqual((terminal.wait(), stored(self.ctl)), (1, data))
             terminal = Terminal(self, self.ctl, "del", "", *options)
-            terminal.answer("deletes ALL keys on http", "yes\n")
-            line = self.hint(terminal)
+            terminal.expect("pass --yes")
+            self.assertEqual((terminal.wait(), stored(self.ctl)), (128, data))
+            line = self.hint(Terminal(self, self.ctl, "del", "", *options, "--yes"))
             self.assertEqual(stored(self.ctl), {})
             self.paste(line)
             self.assertEqual(stored(self.ctl), data)
 
-    def test_yes_skips_the_question(self):
-        fill(self.ctl, {"a": "v"})
-        self.assertEqual((Terminal(self, self.ctl, "del", "", "--prefix", "--yes").wait(), stored(self.ctl)), (0, {}))
-
-    def test_scripts_get_no_prompt_and_no_hint(self):
-        self.ctl("del", "", "--prefix")
+    def test_scripts_get_no_hint(self):
         self.ctl("put", "k", "v")
-        done = self.ctl.run("del", "", "--prefix")
+        done = self.ctl.run("del", "k", "--prefix")
         self.assertEqual((done.stdout, done.stderr), ("1\n", ""))
         self.ctl("put", "k", "v")
-        script = shlex.join([*self.ctl.command, "del", "", "--prefix"]) + "; echo done"
+        script = shlex.join([*self.ctl.command, "del", "k", "--prefix"]) + "; echo done"
         terminal = Terminal(self, Ctl(program="sh"), "-c", script)
         terminal.expect("done\r\n")
         self.assertEqual(terminal.screen, b"1\r\ndone\r\n")
