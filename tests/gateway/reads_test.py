@@ -151,6 +151,17 @@ class Reads(GatewayTest):
             self.refused(self.gateway.get("/v1/catalog/services", **header), 403, "web pages")
         self.assertEqual(self.gateway.metric('http_responses_total{code="413"}'), 1)
 
+    def test_a_web_page_changes_nothing(self):
+        path, service = "/v1/agent/service/register", {"Name": "paged", "Address": "10.0.0.1", "Port": 80}
+        for header in ({"Origin": "http://other.example"}, {"Origin": "null"}, {"Sec_Fetch_Site": "same-site"}):
+            self.refused(self.gateway.put(path, service, **header), 403, "web pages")
+        self.assertEqual(self.ctl("get", "/services/paged/", "--prefix"), "")
+        self.assertEqual(self.gateway.put(path, service).status, 200)
+        self.addCleanup(self.gateway.put, "/v1/agent/service/deregister/paged")
+        for method in ("GET", "HEAD", "POST"):  # a page needs no preflight for these
+            self.assertEqual(self.gateway.request(method, "/v1/agent/service/deregister/paged").status, 405)
+        self.assertEqual(self.ctl("get", "/services/paged/", "--prefix", "--count-only"), "1\n")
+
     def test_another_registry_is_read_only(self):
         self.member.put("/microservices/greeter/1", '{"id": "1", "name": "greeter", "endpoints": ["grpc://10.0.0.9:9000"]}')
         self.member.put("/microservices/broken/1", "{")
