@@ -14,6 +14,7 @@ constexpr double kSyncsForVerdict = 3;  // one or two slow syncs do not show a s
 constexpr double kQuotaWarningShare = 0.8;
 constexpr double kFreeDiskBytesMin = 256e6;
 constexpr double kReclaimableBytesMin = 100e6;
+constexpr const char* kJobSuccessMetric = "conclave_backup_job_last_success_timestamp_seconds";
 constexpr double kDaySeconds = 86400;
 constexpr double kExpiryWarningSeconds = 30 * kDaySeconds;
 
@@ -97,9 +98,8 @@ void check_other_history(const std::string& name, const MetricsPage& metrics, Fi
 
 // The jobs of "conclavectl backup run". Their records are replicated, so the most up-to-date member has them all.
 Findings check_backup_jobs(const Survey& survey) {
-  const std::string success_metric = "conclave_backup_job_last_success_timestamp_seconds";
   const auto best = std::ranges::max_element(survey.members, {}, [&](const MemberSurvey& found) {
-    return std::pair(found.metrics && found.metrics->value(success_metric),
+    return std::pair(found.metrics && found.metrics->value(kJobSuccessMetric),
                      found.status ? found.status->raft_applied_index : 0);
   });
   if (best == survey.members.end()) return {};
@@ -109,7 +109,7 @@ Findings check_backup_jobs(const Survey& survey) {
   for (const auto& sample : metrics->samples("conclave_backup_job_interval_seconds"))
     intervals[sample.label("name")] = sample.value;
   Findings findings;
-  for (const auto& last : metrics->samples(success_metric)) {
+  for (const auto& last : metrics->samples(kJobSuccessMetric)) {
     const std::string job = last.label("name");
     const double age = unix_seconds() - last.value;
     const std::string state = "job " + job + ": the last backup is " + age_text(age) + " old";
@@ -144,6 +144,29 @@ Findings check_backup_jobs(const Survey& survey) {
          "Old backups accumulate. The job's log gives the cause; check the permission to delete, and --keep-for."});
   }
   return findings;
+}
+
+// Reports nothing once a job, or a member with a separate backup disk, has completed a backup.
+std::optional<Finding> check_backup_disks(const Survey& survey) {
+  std::vector<std::string> on_data_disk;
+  std::vector<std::string> unknown;
+  for (const MemberSurvey& found : survey.members) {
+    if (!found.metrics) continue;
+    for (const auto& job : found.metrics->samples(kJobSuccessMetric)) {
+      if (job.value > 0) return std::nullopt;
+    }
+    if (found.metrics->value("conclave_backup_last_success_timestamp_seconds").value_or(0) == 0) continue;
+    const auto shares_disk = found.metrics->value("conclave_backup_on_data_disk");
+    if (shares_disk == 0) return std::nullopt;
+    (shares_disk ? on_data_disk : unknown).push_back(found.name());
+  }
+  if (!unknown.empty())
+    return Finding{Severity::kUnknown,
+                   join(unknown, ", ") + ": this release does not report which disk holds the backups"};
+  if (on_data_disk.empty()) return std::nullopt;
+  return Finding{Severity::kWarning,
+                 join(on_data_disk, ", ") + ": the only backups are on the data disk, so losing that disk loses both",
+                 "Schedule conclavectl backup run to another machine or S3, or move --backup-dir to another disk."};
 }
 
 }  // namespace
@@ -222,9 +245,9 @@ Findings check_space(const Survey& survey) {
   });
   findings = or_summary(std::move(findings), {largest < 0 ? Severity::kUnknown : Severity::kOk, summary});
   if (!unprotected.empty()) {
-    findings.push_back({Severity::kWarning,
-                        join(unprotected, ", ") + ": history can fill the quota and stop all writes",
-                        "Set --auto-compaction-before-quota; see docs/operate/maintenance.md."});
+    findings.push_back(
+        {Severity::kWarning, join(unprotected, ", ") + ": history can fill the quota and stop all writes",
+         "Remove --auto-compaction-before-quota=false, or upgrade the member; see docs/operate/maintenance.md."});
   }
   return findings;
 }
@@ -323,6 +346,7 @@ Findings check_backups(const Survey& survey) {
   const Findings jobs = check_backup_jobs(survey);
   if (jobs.empty() || newest > 0) findings = or_summary(std::move(findings), summary);
   findings.insert(findings.end(), jobs.begin(), jobs.end());
+  if (const auto disks = check_backup_disks(survey)) findings.push_back(*disks);
   return findings;
 }
 

@@ -80,11 +80,11 @@ class RealMembers(unittest.TestCase):
                 self.assertRegex(doctor(members, code=1)["quorum"], "^critical: .* follow different leaders")
 
     def test_history_that_can_fill_the_quota(self):
-        with Cluster(SERVER, 1, flags=["--auto-compaction-retention=1h"]) as cluster:
+        with Cluster(SERVER, 1, flags=["--auto-compaction-before-quota=false"]) as cluster:
             self.assertRegex(doctor(cluster)["space"],
-                             "warning: m0: history can fill the quota .* -> Set --auto-compaction-before-quota")
-        for flag in ("--auto-compaction-before-quota", "--quota-backend-bytes=-1"):
-            with Cluster(SERVER, 1, flags=[flag]) as cluster:
+                             "warning: m0: history can fill the quota .* -> Remove --auto-compaction-before-quota=false")
+        for flags in ([], ["--auto-compaction-before-quota=false", "--quota-backend-bytes=-1"]):
+            with Cluster(SERVER, 1, flags=flags) as cluster:
                 self.assertNotIn("history", doctor(cluster)["space"])
 
     def test_quota_alarm(self):
@@ -104,11 +104,12 @@ class RealMembers(unittest.TestCase):
         with Cluster(SERVER, 1, flags=["--backup-dir", directory, "--backup-interval", "1s"]) as cluster:
             (member,) = cluster
             states.await_backup(member)
-            self.assertRegex(doctor(cluster)["backups"], r"^ok: the last backup is \d+ s old, on m0")
+            self.assertRegex(doctor(cluster)["backups"], r"^ok: the last backup is \d+ s old, on m0 -> \n"
+                             "warning: m0: the only backups are on the data disk")
             with states.failing_backups(member, directory):
                 def overdue():
                     time.sleep(1)
-                    return "warning" in (found := doctor(cluster)["backups"]) and found
+                    return "is due" in (found := doctor(cluster)["backups"]) and found
                 self.assertRegex(eventually(overdue, TIMEOUT, "the backup is overdue"),
                                  r"^warning: m0: the last backup is \d+ s old; one is due every 1 s -> .*--backup-dir")
                 print(Ctl(cluster)("doctor"))
@@ -188,6 +189,23 @@ class MockMembers(unittest.TestCase):
         quorum = doctor([first])["quorum"]
         self.assertIn("member ID 2", quorum)
         self.assertNotIn("member ID 9", quorum)
+
+    def test_backups_on_the_data_disk(self):
+        first, second = mock_members(self, 2)
+        idle = 'conclave_build_info{version="0.5.0"} 1\nconclave_backup_interval_seconds 3600\n'
+        saved = f"{idle}conclave_backup_last_success_timestamp_seconds {time.time()}\n"
+        disk = "conclave_backup_on_data_disk {}\n".format
+        job = 'conclave_backup_job_last_success_timestamp_seconds{{name="j"}} {}\n'.format
+        warning = "warning: {}: the only backups are on the data disk, so losing that disk loses both".format
+        first.metrics = saved + disk(1)
+        for metrics, expected in (
+                (idle, [warning("n1")]), (saved + disk(1), [warning("n1, n2")]), (saved + disk(0), []),
+                (idle + "conclave_backup_last_success_timestamp_seconds 0\n" + disk(0), [warning("n1")]),
+                (idle + job(time.time()), []), (idle + job(0), [warning("n1")]),
+                (saved, ["unknown: n2: this release does not report which disk holds the backups"])):
+            second.metrics = metrics
+            findings = [line.split(" -> ")[0] for line in doctor([first])["backups"].splitlines()]
+            self.assertEqual([finding for finding in findings if "disk" in finding], expected, metrics)
 
     def test_a_login_that_hangs(self):
         [member] = mock_members(self, 1)
