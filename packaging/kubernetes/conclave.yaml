@@ -65,7 +65,7 @@ kind: StatefulSet
 metadata:
   name: "conclave"
   labels: {app.kubernetes.io/name: "conclave"}
-  annotations: {conclave-pod-hash: "6563fd55b4c656c3"}  # Shows Helm whether an upgrade restarts pods.
+  annotations: {conclave-pod-hash: "7ebb446ef2e94a3f"}  # Shows Helm whether an upgrade restarts pods.
 spec:
   serviceName: conclave-members
   replicas: 3  # Changing this number does not change the cluster's membership.
@@ -120,7 +120,6 @@ spec:
             - --initial-advertise-peer-urls=http://$(POD).$(DOMAIN):2380
             - --initial-cluster=conclave-0=http://conclave-0.$(DOMAIN):2380,conclave-1=http://conclave-1.$(DOMAIN):2380,conclave-2=http://conclave-2.$(DOMAIN):2380
             - --initial-cluster-token=conclave-$(NAMESPACE)
-            - --auto-compaction-before-quota
             - --backup-dir=/var/lib/conclave/backups
             - --backup-interval=24h
             - --backup-keep=2

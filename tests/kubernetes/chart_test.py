@@ -178,10 +178,6 @@ class Chart(unittest.TestCase):
         self.assertEqual(sources("--set", "networkPolicy.enabled=true"),
                          {("conclave", 2379): own | {"any"}, ("conclave", 2380): {"conclave"}, ("conclave", 2381): own})
 
-    def test_the_image_of_0_3_0_gets_listen_addresses_with_a_host(self):
-        arguments = self.pods("--set", "image.tag=0.3.0")["conclave-gateway"]["spec"]["containers"][0]["args"]
-        self.assertLessEqual({"--listen=0.0.0.0:8500", "--dns-listen=0.0.0.0:8600"}, set(arguments))
-
     def test_active_checks_are_off_by_default(self):
         self.assertNotRegex(str(self.pods()), "--check-networks|GATEWAY_CHECKS")
         pods = self.pods("--set", "gateway.checkNetworks={127.0.0.0/8,::1/128}")
@@ -207,9 +203,17 @@ class Chart(unittest.TestCase):
             for flag in ("--initial-cluster-token", "--initial-advertise-peer-urls"):
                 self.assertNotEqual(copy[flag], original[flag])
 
-    def test_a_root_secret_adds_no_flag_that_older_images_lack(self):
-        flags, variables = self.member()
-        self.assertEqual(self.member("--set", "auth.rootSecret=a"), (flags, variables | {"ETCD_REQUIRE_AUTH": "true"}))
+    def test_a_root_secret_requires_authentication_and_peer_certificates(self):
+        flags, variables = self.member("--set", "auth.rootSecret=a")
+        self.assertEqual(variables["ETCD_REQUIRE_AUTH"], "true")
+        self.assertEqual(flags["--listen-peer-urls"], "https://0.0.0.0:2380")
+        self.assertEqual(flags, self.member("--set", "tls.peerSecret=a")[0])
+        self.assertEqual(self.render("--set", "auth.rootSecret=a"), self.render("--set", "auth.rootSecret=a"))
+
+    def test_the_setup_job_can_write_only_the_generated_secret(self):
+        for values, expected in {"auth.rootSecret=a": ["conclave-generated-peer"], "auth.rootSecret=a,tls.peerSecret=b": []}.items():
+            (role,) = (item for item in self.render("--set", values) if item["kind"] == "Role")
+            self.assertEqual([name for rule in role["rules"] for name in rule["resourceNames"]], ["conclave-state", *expected])
 
     def test_unknown_values_are_refused_by_name(self):
         values = yaml.safe_load((CHART / "values.yaml").read_text())
@@ -241,6 +245,8 @@ class Chart(unittest.TestCase):
             r"podLabels.app\.kubernetes\.io/name=a": "podLabels cannot set",
             "name=a.b": "must be at most 40 lowercase letters",
             "tls.peerSwitchTo=https": "tls.peerSwitchTo needs tls.peerSecret",
+            "auth.rootSecret=a,tls.peerSecret=b,tls.peerSwitchTo=http": "auth.rootSecret needs peer TLS",
+            "auth.rootSecret=a,console.tlsSecret=conclave-generated-peer": "console.tlsSecret must differ",
             "backups.enabled=false,backups.claim=a": "backups.claim needs backups.enabled",
             "gateway.enabled=true,auth.rootSecret=a": "the gateway needs gateway.passwordSecret",
             "gateway.enabled=true,gateway.passwordSecret=a": "gateway.passwordSecret needs auth.rootSecret",

@@ -48,6 +48,7 @@ class Defaults(ReleaseTest):
             self.refused(f"helm upgrade conclave {CHART} --set {change}", '"Change the member count" or "Switch peer TLS"')
             self.refused("kubectl apply -f -", IMMUTABLE, self.sh(
                 f"helm template conclave {CHART} --set {change} --show-only templates/members.yaml"))
+        self.refused(f"helm upgrade conclave {CHART} --set auth.rootSecret=root", "auth.rootSecret needs peer TLS")
         self.refused(f"helm upgrade conclave {CHART} --set name=other", "set name=conclave")
         self.assertIs(self.pod("conclave-0"), members)
 
@@ -58,8 +59,9 @@ class Defaults(ReleaseTest):
 class Failures(ReleaseTest):
     def test_a_stuck_setup_job_and_a_pending_member(self):
         self.secret("root", {"password": PASSWORD})
+        self.certificate("peer", "*.conclave-members")
         self.node.api_port = 1  # closed
-        self.sh(f"helm install conclave {CHART} {FAST} --set auth.rootSecret=root")
+        self.sh(f"helm install conclave {CHART} {FAST} --set auth.rootSecret=root,tls.peerSecret=peer")
         self.wait_for_log("conclave-setup", "waiting for the API server")
         self.wait_for_ready(0, 1, 2)
         with self.subTest("anonymous writes"):
@@ -73,6 +75,21 @@ class Failures(ReleaseTest):
         self.sh(f"kubectl wait --for=condition=Complete job --all --timeout={WAIT}s")
         self.assertEqual(self.sh(f"kubectl exec conclave-1 -- conclavectl {ROOT_USER} get key"), "")
         self.assertIs(self.pod("conclave-2"), pod)
+
+
+class Authentication(ReleaseTest):
+    def test_only_members_can_use_the_peer_port(self):
+        self.secret("root", {"password": PASSWORD})
+        self.deploy(f"{FAST} --set auth.rootSecret=root")
+        self.check_peer_ports()
+        self.assertEqual(self.state()["layout"], "3 members, peer TLS on")
+
+        secret, member = self.node.items("secrets")["conclave-generated-peer"], self.pod("conclave-2")
+        self.deploy("--reuse-values")
+        self.sh("helm rollback conclave 1")
+        self.settle()
+        self.assertEqual(self.node.items("secrets")["conclave-generated-peer"], secret)
+        self.assertIs(self.pod("conclave-2"), member)
 
 
 class Everything(ReleaseTest):

@@ -39,7 +39,7 @@ class Pod(threading.Thread):
     def run(self) -> None:
         if self.previous:
             self.previous.join()
-        while self.name in self.node.unschedulable or not self.container["image"].startswith("conclave:"):
+        while self.name in self.node.unschedulable or not self.container["image"].startswith("conclave:") or self.lacks_secret():
             if self.deleted.wait(0.2):
                 return
         self.volumes = {volume["name"]: self.mount(volume) for volume in self.spec.get("volumes", [])}
@@ -59,6 +59,10 @@ class Pod(threading.Thread):
             self.report("Running", False)
             self.deleted.wait(1)
         self.node.network.detach(self.host)
+
+    def lacks_secret(self) -> bool:
+        sources = [source for volume in self.spec.get("volumes", []) for source in volume.get("projected", {}).get("sources", [])]
+        return not {source["secret"]["name"] for source in sources if "secret" in source} <= self.node.items("secrets").keys()
 
     def mount(self, volume: Json) -> Path:
         if "persistentVolumeClaim" in volume:

@@ -19,6 +19,11 @@ DNS_CACHE_SECONDS = 30
 
 
 class ProcedureTest(ReleaseTest):
+    user = ""  # conclavectl's options to log in
+
+    def ctl(self, arguments):
+        return super().ctl(f"{self.user} {arguments}")
+
     def host(self, pod):
         return f"{pod}.conclave-members.{self.namespace}.svc"
 
@@ -26,6 +31,15 @@ class ProcedureTest(ReleaseTest):
         """Maps names to IDs and peer URLs."""
         rows = (line.split(", ") for line in self.ctl("member list").splitlines())
         return {row[2]: (row[0], row[3]) for row in rows}
+
+    def finish_switch(self):
+        """Follows "Switch peer TLS" from the point where members accept both schemes."""
+        *_, wait, orphan, finish = commands_in(MANUAL, "Switch peer TLS")
+        for pod, (member, _) in self.members().items():
+            self.ctl(f"member update {member} --peer-urls=https://{self.host(pod)}:2380")
+        for command in (wait, orphan, finish):
+            self.sh(command)
+        self.settle()
 
     @contextlib.contextmanager
     def writing(self, options=""):
@@ -132,8 +146,8 @@ class CachedDns(ProcedureTest):
 
 
 class ReleasedChart(ProcedureTest):
-    def released(self):
-        self.sh(f"git archive -o {self.path('old.tar')} {RELEASES['0.3.0']} {CHART}")
+    def released(self, version="0.3.0"):
+        self.sh(f"git archive -o {self.path('old.tar')} {RELEASES[version]} {CHART}")
         self.sh(f"tar -xf {self.path('old.tar')} -C {self.node.directory}")
         return self.path(CHART)
 
@@ -149,6 +163,42 @@ class ReleasedChart(ProcedureTest):
         self.assertEqual(self.pod("conclave-0").spec["securityContext"], context)
         self.deploy("--reuse-values --set backupJob.claim=backups,networkPolicy.enabled=true")
         self.assertIn("--keep=14", self.sh("kubectl get cronjob conclave-backup -o json"))
+
+    def install_with_an_open_peer_port(self):
+        self.secret("root", {"password": "secret"})
+        self.user = "--user root:secret"
+        options = f"{FAST} --set auth.rootSecret=root --set-string flags.bcrypt-cost=4"
+        self.sh(f"helm install conclave {self.released('0.5.0')} {options}")
+        self.settle()
+        return options
+
+    def test_authentication_gains_peer_tls_and_keeps_it_in_a_rollback(self):
+        self.install_with_an_open_peer_port()
+        orphan, begin, rollout, *_ = commands_in(MANUAL, "Switch peer TLS")
+        with self.writing(self.user):
+            self.refused(f"helm upgrade conclave {CHART} --reuse-values", "auth.rootSecret needs peer TLS")
+            self.sh(orphan)
+            self.refused(f"helm upgrade conclave {CHART} --reuse-values", "that all peer URLs use https")
+            self.sh(begin.replace("tls.peerSecret=SECRET,", ""))
+            self.sh(rollout)
+            self.finish_switch()
+            self.check_peer_ports()
+            (rollback,) = commands_in(MANUAL, "Upgrade a release that has authentication but no peer TLS")
+            self.sh(rollback.replace("OLD_CHART", str(self.path(CHART))))
+            self.settle()
+        self.check_peer_ports()
+
+    def test_uninstalled_volumes_with_authentication_gain_peer_tls(self):
+        options = self.install_with_an_open_peer_port()
+        self.ctl("put key kept")
+        self.sh("helm uninstall conclave --cascade=foreground --wait")
+        self.refused(f"helm install conclave {CHART} {options}", "auth.rootSecret needs peer TLS")
+        self.sh(f"helm install conclave {CHART} {options} --set tls.peerSwitchTo=https")
+        self.wait_for_log("conclave-setup", "waiting for 3 members with https peer URLs")
+        self.wait_for_ready(0, 1, 2)
+        self.finish_switch()
+        self.check_peer_ports()
+        self.assertIn("kept", self.ctl("get key"))
 
     def test_a_dependency_keeps_its_name(self):
         options = "--set replicaCount=0,conclave.readinessDelaySeconds=0"
@@ -380,18 +430,23 @@ class Authentication(ProcedureTest):
         self.ctl("user add root:forgotten")
         self.secret("root", {"password": ""})
         self.secret("gateway", {"password": "gateway"})
-        self.sh(f"helm upgrade conclave {CHART} --reuse-values "
-                "--set auth.rootSecret=root,gateway.passwordSecret=gateway,console.enabled=true")
+        orphan, begin, rollout, *_ = commands_in(MANUAL, "Switch peer TLS")
+        self.sh(orphan)
+        self.sh(begin.replace("tls.peerSecret=SECRET", "auth.rootSecret=root,gateway.passwordSecret=gateway,console.enabled=true"))
+        self.sh(rollout)
         self.wait_for_log("conclave-setup", "root.password has an empty password")
         self.wait_for_log("conclave-console", "waiting for authentication: it is disabled")
         self.assertFalse(self.pod("conclave-console").probe("readinessProbe"))
 
         self.secret("root", {"password": "secret"})
-        self.settle()
-        self.assertIn("true", self.ctl("--user root:secret auth status"))
+        self.user = "--user root:secret"
+        self.wait_for_log("conclave-setup", "authentication is enabled")
+        self.finish_switch()
+        self.assertIn("true", self.ctl("auth status"))
 
-        self.deploy(FAST)
-        self.assertIn("true", self.ctl("--user root:secret auth status"))
+        self.deploy(f"{FAST} --set tls.peerSecret=conclave-generated-peer")
+        self.assertIn("true", self.ctl("auth status"))
+        self.check_peer_ports()
 
 
 if __name__ == "__main__":

@@ -28,9 +28,6 @@ def recover(pod, arguments):
 
 
 class Recovery(ProcedureTest):
-    def ctl(self, arguments):
-        return super().ctl(f"{self.user} {arguments}")
-
     def settle(self):
         """`kubectl rollout status` does not support OnDelete."""
         self.sh(f"kubectl wait --for=condition=Complete job --all --timeout={WAIT}s")
@@ -52,7 +49,7 @@ class Recovery(ProcedureTest):
             self.ctl(f"config publish config/app/ {self.path('app.yaml')} -m size-{size}")
 
     def contents(self, revision=0):
-        self.assertIn("kept", super().ctl("--user app:secret get written/key"))
+        self.assertIn("kept", self.sh("kubectl exec conclave-0 -- conclavectl --user app:secret get written/key"))
         self.assertIn("size-2", history := self.ctl("config history config/app/ -w json"))
         return json.loads(self.ctl(f"get --prefix '' --rev={revision} -w json"))["kvs"], self.ctl("user list"), history
 
@@ -148,6 +145,7 @@ class Recovery(ProcedureTest):
         self.path("values.yaml").write_text(self.sh("helm get values conclave -o yaml"))
         self.sh("helm uninstall conclave --cascade=foreground --wait")
         self.sh("kubectl delete pvc,configmap,job --all")
+        self.sh("kubectl delete secret conclave-generated-peer")
 
         self.sh(f"helm install conclave {CHART} -f {self.path('values.yaml')} --set recovery=true")
         self.wait_for_log(PODS[0], "recovery mode")

@@ -2,7 +2,10 @@
 import itertools
 import json
 import shlex
+import socket
+import ssl
 import subprocess
+import tempfile
 import threading
 import unittest
 from pathlib import Path
@@ -123,6 +126,25 @@ class ReleaseTest(unittest.TestCase):
     def wait_for_log(self, prefix: str, text: str) -> None:
         eventually(lambda: any(name.startswith(prefix) and not pod.deleted.is_set() and text in pod.log.read_text()
                                for name, pod in self.node.pods.items()), WAIT, f"{prefix} logs {text}")
+
+    def check_peer_ports(self) -> None:
+        """Requires that each member's peer port accepts a member's certificate, and no other."""
+        def connect(address: str, identity: tuple[Path | str, Path | str] | None) -> ssl.SSLSocket:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            context.maximum_version = ssl.TLSVersion.TLSv1_2  # whose handshake reports a refused certificate
+            if identity:
+                context.load_cert_chain(*identity)
+            return context.wrap_socket(socket.create_connection((address, 2380), timeout=WAIT))
+
+        authority = Authority(self.enterContext(tempfile.TemporaryDirectory()))
+        foreign = issue(authority, "peer", "/CN=Conclave peer", f"DNS:*.conclave-members.{self.namespace}.svc")
+        for number in range(3):
+            pod = self.pod(f"conclave-{number}")
+            self.assertIn("--listen-peer-urls=https://0.0.0.0:2380", pod.container["args"])
+            connect(pod.address, (pod.volumes["files"] / "peer.crt", pod.volumes["files"] / "peer.key")).close()
+            for identity in (None, foreign):
+                self.assertRaises((ssl.SSLError, ConnectionError), connect, pod.address, identity)
 
     def state(self) -> Json | None:
         return self.node.items("configmaps").get("conclave-state", {}).get("data")

@@ -1,4 +1,4 @@
-# See docs/operate/kubernetes.md. Every secret must already exist in the release's namespace.
+# See docs/operate/kubernetes.md. Every secret that a value names must already exist in the release's namespace.
 
 # Name of the StatefulSet and the client Service, and prefix of the other objects. Empty: the release's name.
 # It is part of the members' identity, so it cannot be changed. In a parent chart, see "Use the chart as a dependency".
@@ -75,13 +75,15 @@ tls:
   clientSecret: ""
   # For *.NAME-members.NAMESPACE.svc, with the usages "server auth" and "client auth". Every certificate for these
   # names from this CA gives full access. To set or clear it later, follow "Switch peer TLS" in the manual.
+  # Empty: with auth.rootSecret, the setup job creates the secret NAME-generated-peer; otherwise, no peer TLS.
   peerSecret: ""
   # Only during that procedure: the new scheme of the peer URLs, https or http. Members then accept both.
   peerSwitchTo: ""
 
 auth:
   # A secret with the key "password". Setting it adds the user root and enables authentication; clearing it disables
-  # nothing. Members from 0.4.0 on refuse data requests until the setup job has enabled it.
+  # nothing. Members refuse data requests until the setup job has enabled it. It also turns on peer TLS, so see
+  # "Authentication" in the manual before you set or clear it later.
   # To change the password, run `conclavectl user passwd root`, then update the secret.
   rootSecret: ""
 

@@ -9,11 +9,18 @@
 
 {{- define "conclave.clientScheme" }}http{{ if .Values.tls.clientSecret }}s{{ end }}{{ end }}
 
-{{- define "conclave.peerTLS" }}
-{{- if .Values.tls.peerSwitchTo }}switching{{ else if .Values.tls.peerSecret }}on{{ else }}off{{ end }}
+{{- /* The peer port bypasses authentication, so auth.rootSecret implies peer TLS. The setup job creates this secret. */}}
+{{- define "conclave.generatedPeerSecret" }}
+{{- if and .Values.auth.rootSecret (not .Values.tls.peerSecret) }}{{ include "conclave.name" . }}-generated-peer{{ end }}
 {{- end }}
 
-{{- define "conclave.peerScheme" }}{{ .Values.tls.peerSwitchTo | default (empty .Values.tls.peerSecret | ternary "http" "https") }}{{ end }}
+{{- define "conclave.peerSecret" }}{{ .Values.tls.peerSecret | default (include "conclave.generatedPeerSecret" .) }}{{ end }}
+
+{{- define "conclave.peerTLS" }}
+{{- if .Values.tls.peerSwitchTo }}switching{{ else if include "conclave.peerSecret" . }}on{{ else }}off{{ end }}
+{{- end }}
+
+{{- define "conclave.peerScheme" }}{{ .Values.tls.peerSwitchTo | default (include "conclave.peerSecret" . | empty | ternary "http" "https") }}{{ end }}
 
 {{- define "conclave.updateStrategy" }}{{ .Values.updateStrategy | default "RollingUpdate" }}{{ end }}
 

@@ -4,10 +4,11 @@
 {{- $client := include "conclave.clientScheme" . }}
 {{- $peer := include "conclave.peerScheme" . }}
 {{- $tls := .Values.tls }}
+{{- $peerSecret := include "conclave.peerSecret" . }}
 {{- /* Only in recovery mode do these pods get root's password and the backup job's storage and identity. */}}
 {{- $root := and .Values.recovery .Values.auth.rootSecret }}
 {{- $job := and .Values.recovery (include "conclave.backupLocation" .) .Values.backupJob | default dict }}
-{{- $files := or $tls.clientSecret $tls.peerSecret $root ($job.s3).caSecret }}
+{{- $files := or $tls.clientSecret $peerSecret $root ($job.s3).caSecret }}
 {{- /* A pod cannot have one claim as two volumes. */}}
 {{- $archive := and $job.claim (eq $job.claim (toString .Values.backups.claim) | ternary "backups" "archive") | default "" }}
     metadata:
@@ -30,7 +31,6 @@
             - name: ETCD_INITIAL_CLUSTER_STATE
               valueFrom: {configMapKeyRef: {name: {{ $name }}-state, key: state, optional: true}}
             {{- if .Values.auth.rootSecret }}
-            # Not a flag: images before 0.4.0 would exit on that, but only warn about a variable.
             - {name: ETCD_REQUIRE_AUTH, value: "true"}
             {{- end }}
             {{- if $tls.clientSecret }}
@@ -60,7 +60,6 @@
             - --initial-advertise-peer-urls={{ $peer }}://$(POD).$(DOMAIN):2380
             - --initial-cluster={{ include "conclave.eachMember" (list . (print "%[1]s=" $peer "://%[1]s.$(DOMAIN):2380")) }}
             - --initial-cluster-token={{ $name }}-$(NAMESPACE)
-            - --auto-compaction-before-quota
             {{- if .Values.backups.enabled }}
             - --backup-dir={{ if .Values.backups.claim }}/var/backups/conclave{{ else }}/var/lib/conclave/backups{{ end }}
             - --backup-interval={{ .Values.backups.interval }}
@@ -70,7 +69,7 @@
             - --cert-file=/etc/conclave/server.crt
             - --key-file=/etc/conclave/server.key
             {{- end }}
-            {{- if $tls.peerSecret }}
+            {{- if $peerSecret }}
             - --peer-cert-file=/etc/conclave/peer.crt
             - --peer-key-file=/etc/conclave/peer.key
             - --peer-trusted-ca-file=/etc/conclave/peer-ca.crt
@@ -151,8 +150,8 @@
         {{- include "conclave.files" (list
               (list $root "password" "root.password") (list ($job.s3).caSecret "ca.crt" "s3-ca.crt")
               (list $tls.clientSecret "tls.crt" "server.crt") (list $tls.clientSecret "tls.key" "server.key")
-              (list $tls.clientSecret "ca.crt" "ca.crt") (list $tls.peerSecret "ca.crt" "peer-ca.crt")
-              (list $tls.peerSecret "tls.crt" "peer.crt") (list $tls.peerSecret "tls.key" "peer.key")) | nindent 8 }}
+              (list $tls.clientSecret "ca.crt" "ca.crt") (list $peerSecret "ca.crt" "peer-ca.crt")
+              (list $peerSecret "tls.crt" "peer.crt") (list $peerSecret "tls.key" "peer.key")) | nindent 8 }}
         {{- end }}
       {{- end }}
 {{- end }}

@@ -14,8 +14,11 @@
   {{- if not (regexMatch "^(\\w[-.\\w]*(@sha256:[0-9a-f]{64})?)?$" (.image.tag | default "")) }}
     {{- fail "image.tag must be TAG or TAG@sha256:DIGEST" }}
   {{- end }}
-  {{- if and .tls.peerSwitchTo (not .tls.peerSecret) }}
-    {{- fail "tls.peerSwitchTo needs tls.peerSecret" }}
+  {{- if and .tls.peerSwitchTo (not (include "conclave.peerSecret" $)) }}
+    {{- fail "tls.peerSwitchTo needs tls.peerSecret or auth.rootSecret" }}
+  {{- end }}
+  {{- if and .auth.rootSecret (eq (include "conclave.peerScheme" $) "http") }}
+    {{- fail "auth.rootSecret needs peer TLS, because the peer port bypasses authentication; clear it or tls.peerSwitchTo" }}
   {{- end }}
   {{- if and .backups.claim (not .backups.enabled) }}
     {{- fail "backups.claim needs backups.enabled" }}
@@ -56,7 +59,7 @@
   {{- end }}
   {{- range $part := list "console" "gateway" }}
     {{- $secret := (get $.Values $part).tlsSecret }}
-    {{- if and $secret (has $secret (list $.Values.tls.clientSecret $.Values.tls.peerSecret)) }}
+    {{- if and $secret (has $secret (list $.Values.tls.clientSecret (include "conclave.peerSecret" $))) }}
       {{- fail (printf "%s.tlsSecret must differ from the members' secrets, or the %s could act as a member" $part $part) }}
     {{- end }}
   {{- end }}
@@ -97,6 +100,9 @@
     {{- fail (printf "the ConfigMap %s-state records an earlier cluster, but its volume claims are gone. Follow docs/operate/kubernetes-recovery.md, or start an empty cluster after: kubectl delete configmap %s-state" $name $name) }}
   {{- end }}
   {{- $current = dig "data" "layout" $layout $state }}
+  {{- if .Values.tls.peerSwitchTo }}{{/* These members accept either scheme. */}}
+    {{- $current = regexReplaceAll "(on|off)$" $current "switching" }}
+  {{- end }}
 {{- else if .Release.IsUpgrade }}
   {{- /* One of the manual's procedures has deleted the StatefulSet. Were its earlier steps done? */}}
   {{- $scheme := include "conclave.peerScheme" . }}
@@ -112,7 +118,9 @@
     {{- end }}
   {{- end }}
 {{- end }}
-{{- if ne $current $layout }}
+{{- if and .Values.auth.rootSecret (hasSuffix "off" $current) }}
+  {{- fail "auth.rootSecret needs peer TLS, because the peer port bypasses authentication, but the cluster runs without it. Follow \"Switch peer TLS\" in docs/operate/kubernetes.md" }}
+{{- else if ne $current $layout }}
   {{- fail (printf "the cluster has %q, but the values ask for %q. Install or upgrade with its current values, then follow \"Change the member count\" or \"Switch peer TLS\" in docs/operate/kubernetes.md" $current $layout) }}
 {{- end }}
 

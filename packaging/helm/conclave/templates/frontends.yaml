@@ -1,6 +1,4 @@
 {{- /* The console and the gateway: each is a Deployment of conclavectl, with a Service. */}}
-{{- /* An empty host means both IP families. Release 0.3.0 refuses it. */}}
-{{- $host := regexMatch "^v?0\\.3([^0-9]|$)" (.Values.image.tag | default "") | ternary "0.0.0.0" "" }}
 {{- range $part, $port := dict "console" 8080 "gateway" 8500 }}
 {{- $values := get $.Values $part }}
 {{- if $values.enabled }}
@@ -73,7 +71,7 @@ spec:
           {{- include "conclave.container" $ | nindent 10 }}
           command: [conclavectl, {{ $part }}]
           args:
-            - --listen={{ $host }}:{{ $port }}
+            - --listen=:{{ $port }}
             - --allow-host={{ $name }}
             {{- range list "" ".svc" ".svc.cluster.local" }},{{ $name }}.$(NAMESPACE){{ . }}{{ end }}
             {{- range $values.allowHosts }},{{ . }}{{ end }}
@@ -85,7 +83,7 @@ spec:
             - --read-only
             {{- end }}
             {{- if $gateway }}
-            - --dns-listen={{ $host }}:8600
+            - --dns-listen=:8600
             {{- end }}
             {{- range $values.kvPrefixes }}
             - {{ include "conclave.text" (print "--kv-prefix=" .) }}

@@ -1,4 +1,5 @@
 {{- $name := include "conclave.name" . }}
+{{- $peerSecret := include "conclave.generatedPeerSecret" . }}
 {{- $labels := printf "{app.kubernetes.io/name: %s-setup}" $name -}}
 apiVersion: v1
 kind: ServiceAccount
@@ -13,6 +14,9 @@ metadata:
   labels: {{ $labels }}
 rules:
   - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}-state], verbs: [create, patch]}
+  {{- with $peerSecret }}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [{{ . }}], verbs: [create, patch]}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -22,7 +26,7 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-setup}
 subjects:
   - {kind: ServiceAccount, name: {{ $name }}-setup}
-{{- if not .Values.recovery }}
+{{- if or (not .Values.recovery) $peerSecret }}
 ---
 {{- /* Not a hook: `helm --wait` and Argo CD run hooks once all pods are ready, but some pods wait for this job. */}}
 {{- $pod := include "conclave.setupPod" . }}
@@ -53,7 +57,7 @@ serviceAccountName: {{ $name }}-setup
 containers:
   - name: setup
     {{- include "conclave.container" . | nindent 4 }}
-    command: [conclave-kubernetes-setup, cluster]
+    command: [conclave-kubernetes-setup, {{ if .Values.recovery }}peer-secret{{ else }}cluster{{ end }}]
     {{- if $gateway }}
     args:
       {{- range concat (list "/services/" "/service-overrides/") .Values.gateway.kvPrefixes }}
@@ -66,6 +70,9 @@ containers:
       - {name: MEMBERS, value: "{{ include "conclave.eachMember" (list . "%s.$(DOMAIN)") }}"}
       - {name: PEER_SCHEME, value: {{ include "conclave.peerScheme" . }}}
       - {name: LAYOUT, value: {{ include "conclave.layout" . | quote }}}
+      {{- with include "conclave.generatedPeerSecret" . }}
+      - {name: PEER_SECRET, value: {{ . }}}
+      {{- end }}
       {{- if .Values.auth.rootSecret }}
       - {name: ROOT_PASSWORD_FILE, value: /etc/conclave/root.password}
       {{- end }}
