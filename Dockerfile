@@ -38,10 +38,11 @@ RUN apt-get update -qq \
  && xargs apt-get install -y -qq --no-install-recommends ca-certificates curl openssl < /tmp/packages \
  && rm -rf /tmp/packages /var/lib/apt/lists/* /var/cache/apt /var/log/* \
  && useradd --system --uid 2379 --user-group --no-create-home --home-dir /var/lib/conclave conclave \
- && install -d -o conclave -g 0 -m 770 /var/lib/conclave /var/backups/conclave \
+ && install -d -o conclave -g 0 -m 770 /var/lib/conclave /var/lib/conclave-bootstrap /var/backups/conclave \
     /members/conclave1 /members/conclave2 /members/conclave3
 COPY docker/healthcheck /usr/local/bin/conclave-healthcheck
 COPY docker/restore /usr/local/bin/conclave-restore
+COPY docker/compose-member /usr/local/bin/conclave-compose-member
 COPY docker/compose-recover /usr/local/bin/conclave-compose-recover
 COPY docker/secure-setup /usr/local/bin/conclave-secure-setup
 COPY docker/kubernetes-recover /usr/local/bin/conclave-kubernetes-recover
@@ -51,7 +52,6 @@ COPY --from=build /out/lib/ /usr/local/lib/
 COPY --from=build /out/bin/ /usr/local/bin/
 # ETCD_* variables have the lowest precedence, so a flag or either kind of variable can override these defaults.
 ENV ETCD_DATA_DIR=/var/lib/conclave \
-    ETCD_AUTO_COMPACTION_BEFORE_QUOTA=true \
     ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \
     ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379 \
     ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380

@@ -4,11 +4,13 @@
 # The web console is at https://localhost:8080. Log in as root, with root.password from that directory.
 # The discovery gateway is at https://localhost:8500. It refuses DNS queries unless CONCLAVE_ANONYMOUS_DNS=true.
 # The first start generates the CAs, the certificates and root's password in the volume `secrets`.
+# The service `renew` keeps the certificates valid.
 # `down` keeps the data and the secrets; `down --volumes` deletes both, and the backups in the volume `secure-backups` too.
 # Ports and variables are those of docker-compose.yml. See docs/operate/compose.md.
 x-member: &member
   image: ${CONCLAVE_IMAGE:-conclave}
   restart: unless-stopped
+  entrypoint: [conclave-compose-member]
   depends_on:
     setup: {condition: service_completed_successfully}
   healthcheck:
@@ -17,8 +19,8 @@ x-member: &member
 x-environment: &environment
   ETCD_INITIAL_CLUSTER: &peers conclave1=https://conclave1:2380,conclave2=https://conclave2:2380,conclave3=https://conclave3:2380
   ETCD_INITIAL_CLUSTER_TOKEN: &token ${CONCLAVE_CLUSTER_TOKEN:-conclave-compose}
-  ETCD_INITIAL_CLUSTER_STATE: ${CONCLAVE_CLUSTER_STATE:-new}
-  ETCD_AUTO_COMPACTION_BEFORE_QUOTA: "true"
+  BOOTSTRAP_RECORDS: /var/lib/conclave-bootstrap
+  ETCD_REQUIRE_AUTH: "true"
   ETCD_LISTEN_CLIENT_URLS: https://0.0.0.0:2379
   ETCD_LISTEN_PEER_URLS: https://0.0.0.0:2380
   ETCD_LISTEN_METRICS_URLS: http://127.0.0.1:2381  # for the health check
@@ -31,7 +33,7 @@ x-environment: &environment
   ETCD_PEER_TRUSTED_CA_FILE: /etc/conclave/member/peer-ca.crt
   ETCD_PEER_CLIENT_CERT_AUTH: "true"
 
-# These run once per `up`. They run as root, so that the members cannot read the CA keys or root's credentials.
+# These run as root, so that the members cannot read the CA keys or root's credentials.
 x-job: &job
   image: ${CONCLAVE_IMAGE:-conclave}
   user: root
@@ -56,6 +58,15 @@ services:
     build: .  # Only this service builds: concurrent builds of the same image conflict.
     command: [certificates]
 
+  renew:
+    <<: *job
+    command: [renew]
+    restart: unless-stopped
+    init: true
+    network_mode: none
+    depends_on:
+      setup: {condition: service_completed_successfully}
+
   enable-auth:
     <<: *job
     command: [enable-auth]
@@ -71,7 +82,7 @@ services:
       ETCD_NAME: conclave1
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://conclave1:2380
       ETCD_ADVERTISE_CLIENT_URLS: https://conclave1:2379
-    volumes: ["secure-data1:/var/lib/conclave", "secrets:/etc/conclave:ro"]
+    volumes: ["secure-data1:/var/lib/conclave", "secure-bootstrap:/var/lib/conclave-bootstrap", "secrets:/etc/conclave:ro"]
     ports: ["127.0.0.1:${CONCLAVE_PORT_1:-2379}:2379"]
 
   conclave2:
@@ -82,7 +93,7 @@ services:
       ETCD_NAME: conclave2
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://conclave2:2380
       ETCD_ADVERTISE_CLIENT_URLS: https://conclave2:2379
-    volumes: ["secure-data2:/var/lib/conclave", "secrets:/etc/conclave:ro"]
+    volumes: ["secure-data2:/var/lib/conclave", "secure-bootstrap:/var/lib/conclave-bootstrap", "secrets:/etc/conclave:ro"]
     ports: ["127.0.0.1:${CONCLAVE_PORT_2:-2381}:2379"]
 
   conclave3:
@@ -93,7 +104,7 @@ services:
       ETCD_NAME: conclave3
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://conclave3:2380
       ETCD_ADVERTISE_CLIENT_URLS: https://conclave3:2379
-    volumes: ["secure-data3:/var/lib/conclave", "secrets:/etc/conclave:ro"]
+    volumes: ["secure-data3:/var/lib/conclave", "secure-bootstrap:/var/lib/conclave-bootstrap", "secrets:/etc/conclave:ro"]
     ports: ["127.0.0.1:${CONCLAVE_PORT_3:-2383}:2379"]
 
   console:
@@ -202,6 +213,7 @@ secrets:
 
 volumes:
   secure-backups:
+  secure-bootstrap:
   prometheus-tls:
   secrets:
   secure-data1:

@@ -11,12 +11,12 @@
 x-member: &member
   image: ${CONCLAVE_IMAGE:-conclave}
   restart: unless-stopped
+  entrypoint: [conclave-compose-member]
 
 x-environment: &environment
   ETCD_INITIAL_CLUSTER: &peers conclave1=http://conclave1:2380,conclave2=http://conclave2:2380,conclave3=http://conclave3:2380
   ETCD_INITIAL_CLUSTER_TOKEN: &token ${CONCLAVE_CLUSTER_TOKEN:-conclave-compose}
-  ETCD_INITIAL_CLUSTER_STATE: ${CONCLAVE_CLUSTER_STATE:-new}
-  ETCD_AUTO_COMPACTION_BEFORE_QUOTA: "true"
+  BOOTSTRAP_RECORDS: /var/lib/conclave-bootstrap
   ETCD_METRICS: extensive  # request latency for the console's chart
 
 # The backup location, for the services "backup" and "recover".
@@ -40,7 +40,7 @@ services:
       ETCD_NAME: conclave1
       ETCD_INITIAL_ADVERTISE_PEER_URLS: http://conclave1:2380
       ETCD_ADVERTISE_CLIENT_URLS: http://conclave1:2379
-    volumes: ["data1:/var/lib/conclave"]
+    volumes: ["data1:/var/lib/conclave", "bootstrap:/var/lib/conclave-bootstrap"]
     ports: ["127.0.0.1:${CONCLAVE_PORT_1:-2379}:2379"]
 
   conclave2:
@@ -51,7 +51,7 @@ services:
       ETCD_NAME: conclave2
       ETCD_INITIAL_ADVERTISE_PEER_URLS: http://conclave2:2380
       ETCD_ADVERTISE_CLIENT_URLS: http://conclave2:2379
-    volumes: ["data2:/var/lib/conclave"]
+    volumes: ["data2:/var/lib/conclave", "bootstrap:/var/lib/conclave-bootstrap"]
     ports: ["127.0.0.1:${CONCLAVE_PORT_2:-2381}:2379"]
 
   conclave3:
@@ -62,7 +62,7 @@ services:
       ETCD_NAME: conclave3
       ETCD_INITIAL_ADVERTISE_PEER_URLS: http://conclave3:2380
       ETCD_ADVERTISE_CLIENT_URLS: http://conclave3:2379
-    volumes: ["data3:/var/lib/conclave"]
+    volumes: ["data3:/var/lib/conclave", "bootstrap:/var/lib/conclave-bootstrap"]
     ports: ["127.0.0.1:${CONCLAVE_PORT_3:-2383}:2379"]
 
   console:
@@ -144,6 +144,7 @@ secrets:
 
 volumes:
   backups:
+  bootstrap:
   data1:
   data2:
   data3:

@@ -10,7 +10,6 @@ advertise-client-urls: http://localhost:2379
 # Keep one hour of history, or less if it would fill the quota.
 auto-compaction-mode: periodic
 auto-compaction-retention: 1h
-auto-compaction-before-quota: true
 
 # Keep a week of verified backups. Copy them to another machine.
 backup-dir: /var/backups/conclave

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 """The image and docker-compose.yml, as a user runs them: one member by one command, stopped in time; a cluster of three
 whose leader's container is killed, one of whose processes dies, one of whose containers comes back at another address,
-whose volumes survive `down`, and whose members start in any order; and docker-compose.secure.yml.
+whose volumes survive `down`, whose members start in any order and form no empty cluster; and docker-compose.secure.yml.
 Needs a Docker engine on this machine.
 
     compose_test.py [--image NAME]     an image that is there already; without it the image is built first
 """
-import argparse, datetime, http.client, json, os, re, shutil, ssl, subprocess, sys, tempfile, time, uuid
+import argparse, datetime, http.client, json, os, re, shutil, socket, ssl, subprocess, sys, tempfile, time, uuid
 
 from ports import reserve_port
 from server import b64, unb64
@@ -122,6 +122,7 @@ def one_member_by_one_command(image):
 class Compose:
     def __init__(self, image, file="docker-compose.yml"):
         self.command = ["docker-compose"] if shutil.which("docker-compose") else ["docker", "compose"]
+        self.volume_prefix = "secure-" if "secure" in file else ""
         self.project = "conclavetest" + uuid.uuid4().hex[:8]
         self.command += ["--file", file, "--project-name", self.project]
         self.ports = {name: reserve_port() for name in NAMES}
@@ -150,6 +151,12 @@ class Compose:
 
     def up(self, name):
         self("up", "--detach", "--no-build", name)
+
+    def lose(self, *names):
+        """Deletes these members' containers and data volumes."""
+        self("kill", *names)
+        self("rm", "--force", *names)
+        run("docker", "volume", "rm", *(f"{self.project}_{self.volume_prefix}data{name[-1]}" for name in names))
 
     def address(self, name):
         return address(self.container(name))
@@ -269,6 +276,25 @@ def first_start_in_another_order(cluster):
     assert get(cluster.ports[NAMES[0]], "after") is None, "`down --volumes` keeps the data"
 
 
+def lost_volumes_form_no_cluster(cluster, tls=None):
+    """Two members lose their data while the third is down."""
+    lost = NAMES[:2]
+    cluster("stop", NAMES[2])
+    cluster.lose(*lost)
+    cluster("up", "--detach", "--no-build", *lost)
+    containers = [cluster.container(name) for name in lost]
+
+    def both_exit_repeatedly():
+        for name in lost:
+            assert call(cluster.ports[name], "/health", tls=tls)[0] != 200, f"{name} serves an empty cluster"
+        return all(int(inspect(container, ".RestartCount")) >= 2 for container in containers)
+
+    until(both_exit_repeatedly, 180)
+    for name in lost:
+        assert f"{name} has started before but has no data" in cluster("logs", name)
+    print("two data volumes lost while the third member is down: no empty cluster")
+
+
 def dig(cluster, *options):
     return run("dig", "-r", "@127.0.0.1", "-p", str(cluster.dns_port), "web.service.conclave", *options)
 
@@ -313,6 +339,7 @@ def three_members(image):
         for name in NAMES:
             move(cluster, image, name)
         down_and_up(cluster, expected)
+        lost_volumes_form_no_cluster(cluster)
         first_start_in_another_order(cluster)
 
 
@@ -355,12 +382,123 @@ def remove_gateway_setup(cluster, root):
     """Leaves the volumes as a release without the gateway created them."""
     for kind, field in (("user", "name"), ("role", "role")):
         assert call(cluster.ports[NAMES[0]], f"/v3/auth/{kind}/delete", {field: "Conclave gateway"}, tls=root)[0] == 200
+    cluster("down")
     cluster("run", "--rm", "-T", "--entrypoint", "rm", "setup", "-r", "/etc/conclave/gateway")
+
+
+def handshake(host, port, *identity):
+    """Connects with a certificate and its key, if given, and returns the server's certificate."""
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+    tls.maximum_version = ssl.TLSVersion.TLSv1_2  # whose handshake reports a refused certificate
+    if identity:
+        tls.load_cert_chain(*identity)
+    with tls.wrap_socket(socket.create_connection((host, port), timeout=60)) as connection:
+        return ssl.DER_cert_to_PEM_cert(connection.getpeercert(binary_form=True))
+
+
+def lasts(certificate, days):
+    command = ["openssl", "x509", "-noout", "-checkend", str(days * 86400)]
+    return subprocess.run(command, input=certificate, capture_output=True, text=True, check=False).returncode == 0
+
+
+def as_setup(cluster, script):
+    return cluster("run", "--rm", "-T", "--workdir=/etc/conclave", "--entrypoint=bash", "setup", "-ec", script)
+
+
+def peer_identity(cluster, directory):
+    path = f"{directory}/peer.pem"
+    with open(path, "w") as file:
+        print(as_setup(cluster, "cat member/peer.crt member/peer.key"), file=file)
+    return path
+
+
+def only_members_use_the_peer_port(cluster, directory):
+    member = peer_identity(cluster, directory)
+    for host in map(cluster.address, NAMES):
+        assert lasts(handshake(host, 2380, member), 1)
+        for identity in ((), (f"{directory}/root.crt", f"{directory}/root.key")):
+            try:
+                handshake(host, 2380, *identity)
+            except (ssl.SSLError, ConnectionError):
+                continue
+            raise AssertionError(f"the peer port of {host} accepts the certificate {identity}")
+
+
+def closed_until_setup(cluster, directory):
+    cluster("up", "--detach", "--no-build", *NAMES)
+    app = credentials(cluster, "app", directory)
+    for port in cluster.ports.values():
+        until(lambda port=port: call(port, "/health", tls=app)[0] == 200)
+        for path in ("/v3/kv/put", "/v3/kv/range"):
+            status, response = call(port, path, {"key": b64("a")}, tls=app)
+            assert status == 400 and "--require-auth" in response["message"], response
+
+
+def age_certificates(cluster):
+    """Leaves the CAs and the servers' certificates one more day, and lets the services' client certificates expire."""
+    as_setup(cluster, """
+        sign() {
+          openssl x509 -x509toreq -in $1.crt -key $1.key -copy_extensions copy -out /tmp/request
+          openssl x509 -req -in /tmp/request -copy_extensions copy -days $2 "${@:3}" -out $1.crt
+        }
+        for ca in ca peer-ca; do sign private/$ca 1 -key private/$ca.key; cat private/$ca.crt >member/$ca.crt; done
+        for copy in {console,gateway,backup,../conclave-prometheus}/ca.crt; do cat private/ca.crt >$copy; done
+        sign member/peer 1 -CA private/peer-ca.crt -CAkey private/peer-ca.key
+        for stem in {member,console,gateway}/server; do sign $stem 1 -CA private/ca.crt -CAkey private/ca.key; done
+        for stem in {console,gateway,backup,../conclave-prometheus}/client; do
+          sign $stem -1 -CA private/ca.crt -CAkey private/ca.key
+        done""")
+
+
+def certificates_are_renewed(cluster, directory, password):
+    """The paused service stands for the years that pass between two of its checks."""
+    root = (f"{directory}/root.crt", f"{directory}/root.key")
+    earlier = ssl.create_default_context(cafile=f"{directory}/ca.crt")
+    earlier.load_cert_chain(*root)
+    member = peer_identity(cluster, directory)
+    services = (*NAMES, "console", "gateway", "backup")
+    cluster("pause", "renew")
+    try:
+        cluster("stop", *services)
+        age_certificates(cluster)
+        containers = [cluster.container(name) for name in services]
+        run("docker", "start", *containers)  # Compose would run the setup job first.
+        for port in cluster.ports.values():
+            until(lambda port=port: call(port, "/health", tls=earlier)[0] == 200)
+        until(lambda: all("certificate expired" in cluster("logs", "--tail=1", name) for name in ("gateway", "backup")))
+        until(lambda: call(cluster.console_port, "/api/missing", tls=earlier)[0])
+        listeners = [("127.0.0.1", port, *root) for port in (*cluster.ports.values(), cluster.console_port, cluster.gateway_port)]
+        listeners += [(cluster.address(name), 2380, member) for name in NAMES]
+        assert not any(lasts(handshake(*listener), 2) for listener in listeners)
+        starts = [inspect(container, ".State.StartedAt") for container in containers]
+    finally:
+        cluster("unpause", "renew")
+
+    until(lambda: all(lasts(handshake(*listener), 800) for listener in listeners), 180)
+    as_root = {"X-Consul-Token": f"root:{password}"}
+    until(lambda: call(cluster.gateway_port, "/v1/catalog/services", tls=earlier, headers=as_root) == (200, {"web": []}))
+    until(lambda: "The next backup is due" in cluster("logs", "--tail=1", "backup"), 180)
+    headers = {"Origin": f"https://127.0.0.1:{cluster.console_port}", "Content-Type": "application/json"}
+    login = {"user": "root", "password": password}
+    until(lambda: call(cluster.console_port, "/api/login", login, tls=earlier, headers=headers)[0] == 200)
+
+    def all_files_are_renewed():
+        return not as_setup(cluster, """
+            for file in {member,console,gateway,backup,private,../conclave-prometheus}/*.crt; do
+              [[ $file == *ca.crt ]] && days=36000 || days=800
+              openssl x509 -in $file -noout -checkend $((days * 86400)) >/dev/null || echo $file
+            done""")
+
+    until(all_files_are_renewed)
+    assert [inspect(container, ".State.StartedAt") for container in containers] == starts
+    print("certificates and CAs renewed without a restart; the clients' copies still work")
 
 
 def secure_cluster(image):
     key = {"key": b64("a")}
     with Compose(image, "docker-compose.secure.yml") as cluster, tempfile.TemporaryDirectory() as directory:
+        closed_until_setup(cluster, directory)
         secure_up(cluster)
         root, app = credentials(cluster, "root", directory), credentials(cluster, "app", directory)
         no_certificate = ssl.create_default_context(cafile=f"{directory}/ca.crt")
@@ -384,6 +522,7 @@ def secure_cluster(image):
             readable = run("docker", "exec", cluster.container(name), "find", "/etc/conclave", "-name", "*.key",
                            "-readable", "-printf", "%P ", check=False)
             assert sorted(readable.split()) == keys, readable
+        only_members_use_the_peer_port(cluster, directory)
         secure_console(cluster.console_port, no_certificate, login["password"])
         secure_gateway(cluster, no_certificate, login["password"])
         auth_revision = call(port, "/v3/auth/status", {}, tls=root)[1]["authRevision"]
@@ -391,7 +530,6 @@ def secure_cluster(image):
         assert call(port, "/v3/auth/status", {}, tls=root)[1]["authRevision"] == auth_revision, "`up` changed the users"
 
         remove_gateway_setup(cluster, root)
-        cluster("down")
         cluster.environment["CONCLAVE_ANONYMOUS_DNS"] = "true"
         for networks, roles in (("127.0.0.0/8", ["Conclave gateway checks"]), ("", [])):
             cluster.environment["CONCLAVE_CHECK_NETWORKS"] = networks
@@ -401,6 +539,8 @@ def secure_cluster(image):
         assert call(port, "/v3/kv/range", key, tls=root)[1]["kvs"][0]["version"] == "3"
         assert call(port, "/v3/auth/authenticate", login, tls=app)[0] == 200
         assert call(port, "/v3/kv/put", key, tls=app)[0] == 403
+        certificates_are_renewed(cluster, directory, login["password"])
+        lost_volumes_form_no_cluster(cluster, root)
     print("secure cluster: mutual TLS and authentication after one `up`; credentials and data survive `down`")
 
 

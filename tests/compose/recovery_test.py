@@ -14,12 +14,14 @@ import tempfile
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 from compose_test import (
     NAMES,
     ROOT,
     Compose,
+    age_certificates,
     call,
     credentials,
     inspect,
@@ -31,7 +33,7 @@ from compose_test import (
     until,
     wait_for_backup,
 )
-from manual import commands_in
+from manual import commands_in, when_healthy
 from ports import reserve_port
 from s3_servers import Minio, Seaweed
 from server import b64
@@ -102,12 +104,6 @@ class Procedures(unittest.TestCase):
 
     def newest_backup(self):
         return self.follow(steps("Restore a backup")[0]).splitlines()[-1].split(",")[0]
-
-    def lose(self, *members):
-        self.cluster("kill", *members)
-        self.cluster("rm", "--force", *members)
-        prefix = "secure-" if self.secure else ""
-        run("docker", "volume", "rm", *(f"{self.cluster.project}_{prefix}data{name[-1]}" for name in members))
 
     @contextlib.contextmanager
     def load(self):
@@ -214,12 +210,26 @@ class Procedures(unittest.TestCase):
         self.cluster("down", "--volumes")
         self.assertEqual(self.newest_backup(), name)
 
+    def test_replace_a_member(self):
+        self.create()
+        self.up()
+        self.ctl("put", "key", "kept")
+        (member,) = (line.split(",")[0] for line in self.ctl("member", "list").splitlines() if NAMES[2] in line)
+        self.cluster("rm", "--force", "--stop", NAMES[2])
+        for change in (["remove", member], ["add", NAMES[2], f"--peer-urls=http://{NAMES[2]}:2380"]):
+            command = ["conclavectl", f"--endpoints=127.0.0.1:{self.cluster.ports[NAMES[0]]}", "member", *change]
+            when_healthy(partial(subprocess.run, command, capture_output=True, text=True, timeout=60)).check_returncode()
+        run("docker", "volume", "rm", f"{self.cluster.project}_data3")
+        self.cluster.up(NAMES[2])
+        self.cluster.wait_healthy()
+        self.assertEqual(self.value("key", member=NAMES[2]), "kept")
+
     def continue_from_survivor(self, file):
         self.create(file)
         self.up()
         self.ctl("put", "key", "survived")
         old = self.header()
-        self.lose(NAMES[0], NAMES[2])
+        self.cluster.lose(NAMES[0], NAMES[2])
         stop, set_aside, *rest = steps("Continue from one survivor")
         self.follow(*rest, NAME=self.follow(stop, set_aside))
         self.up()
@@ -267,7 +277,7 @@ class Procedures(unittest.TestCase):
     def test_the_secure_cluster_starts_without_its_first_member(self):
         self.create(SECURE)
         self.up()
-        self.lose(NAMES[0])
+        self.cluster.lose(NAMES[0])
         self.cluster("down")
         self.cluster("up", "--detach", "--no-build")
         containers = [self.cluster.container(name) for name in ("console", "gateway")]
@@ -292,6 +302,13 @@ class Procedures(unittest.TestCase):
 
         until(scrapes_members_and_gateway)
         self.assertTrue(call(port, "/api/v1/rules")[1]["data"]["groups"])
+        if self.secure:
+            self.cluster("stop", "renew", "prometheus")
+            age_certificates(self.cluster)
+            run("docker", "start", self.cluster.container("prometheus"))
+            until(lambda: "expired" in str(call(port, "/api/v1/targets")[1]))
+            run("docker", "start", self.cluster.container("renew"))
+            until(scrapes_members_and_gateway)
 
     def test_monitoring(self):
         self.monitor("docker-compose.yml")

@@ -1,4 +1,4 @@
-"""The image's recovery scripts on real members, without Docker. `conclave` and `conclavectl` must be in PATH."""
+"""The image's start and recovery scripts on real members, without Docker. `conclave` and `conclavectl` must be in PATH."""
 import json
 import os
 import re
@@ -21,9 +21,9 @@ class Scripts(unittest.TestCase):
             member.data = str(self.volumes / member.name)
         self.enterContext(self.cluster)
         self.first = self.cluster.members["m0"]
-        for name in ("tmp", "backups"):
+        for name in ("tmp", "backups", "records"):
             (folder / name).mkdir()
-        for name in ("restore", "compose-recover"):
+        for name in ("restore", "compose-member", "compose-recover"):
             (folder / f"conclave-{name}").symlink_to(ROOT / "docker" / name)
         url = f"http://127.0.0.1:{reserve_port()}"
         self.environment = {
@@ -58,6 +58,26 @@ class Scripts(unittest.TestCase):
         self.assertEqual(self.shell("conclavectl get key"), f"key\n{value}\n")
         earlier, self.token = self.token, self.take_token()
         self.assertGreater(self.token, earlier)
+
+    def start_member(self, member, flags, error):
+        records = Path(self.cluster.folder, "records")
+        self.shell(f"BOOTSTRAP_RECORDS={records} ETCD_NAME={member.name} ETCD_DATA_DIR={member.data} conclave-compose-member "
+                   f"--listen-peer-urls={member.peer_url} --initial-advertise-peer-urls={member.peer_url} {flags}", error)
+        return sorted(os.listdir(records))
+
+    def test_data_without_a_record_keeps_the_other_members_from_bootstrapping(self):
+        survivor, *lost = self.cluster
+        self.assertEqual(self.start_member(survivor, "--no-such-flag", "no-such-flag"), ["m0", "m1", "m2"])
+        self.stop()
+        for member in lost:
+            shutil.rmtree(member.data)
+            self.start_member(member, "", f"{member.name} has started before but has no data")
+            self.assertFalse(Path(member.data, "CURRENT").exists())
+
+    def test_a_wrong_setting_is_not_recorded_as_a_bootstrap(self):
+        self.stop()
+        shutil.rmtree(self.first.data)
+        self.assertEqual(self.start_member(self.first, "--no-such-flag", "no-such-flag"), [])
 
     def test_tokens_rise_when_one_file_is_restored_twice(self):
         for _ in range(2):
