@@ -7,7 +7,7 @@
 
 enum class JsonStyle : uint8_t {
   kWire,  // byte-compatible with etcd's gateway
-  kLog,   // also escapes DEL and replacement characters, so that they are visible in a terminal
+  kLog,   // also escapes replacement characters and everything that a terminal or viewer would act on
 };
 
 // Appends `text` with its quotes. Each byte of invalid UTF-8 becomes U+FFFD.

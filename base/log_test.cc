@@ -8,6 +8,8 @@
 #include <fstream>
 #include <vector>
 
+#include "base/utf8.h"
+
 namespace {
 
 class Log : public testing::Test {
@@ -74,6 +76,15 @@ TEST_F(Log, BinaryKeysAndControlCharactersStayOneJsonLine) {
   ASSERT_EQ(lines().size(), 1u);
   EXPECT_EQ(without_time(lines()[0]), R"({"level":"info","ts":"TIME","msg":"key \"a\\b\"\n\u0001",)"
                                       "\"bytes\":\"\\ufffd\xc3\xa4\\ufffd\\ufffd\\ufffd\\u0000z\"}");
+}
+
+TEST_F(Log, CharactersThatAlterTheDisplayAreEscaped) {
+  ASSERT_TRUE(open_log({.outputs = path()}));
+  std::string key;
+  for (const uint32_t c : {0x7fU, 0x9bU, 0xa0U, 0x61cU, 0x2028U, 0x202eU, 0x2066U, 0x1f600U}) append_utf8(key, c);
+  log_info("m", {{"key", key}});
+  EXPECT_EQ(without_time(lines()[0]), R"({"level":"info","ts":"TIME","msg":"m","key":"\u007f\u009b)"
+                                      "\u00a0\\u061c\\u2028\\u202e\\u2066\U0001f600\"}");
 }
 
 TEST_F(Log, NumbersThatJsonDoesNotKnowAreText) {
