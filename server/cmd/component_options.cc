@@ -33,6 +33,7 @@ http::ServerOptions server_options(const config::Options& from, size_t connectio
   to.keepalive = {.client_interval_min = from.grpc_keepalive_min_time,
                   .interval = from.grpc_keepalive_interval,
                   .timeout = from.grpc_keepalive_timeout};
+  to.cors_origins = from.cors;
   to.reuse_port = from.socket_reuse_port;
   to.hooks = std::move(hooks);
   return to;

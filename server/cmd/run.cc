@@ -258,7 +258,6 @@ int run(const config::Options& options, const Descriptors& descriptors) {
   client_port.has_leader = [&serving] { return serving->state().raft.leader != raft::kNobody; };
   client_port.leaderless_max = options.election_timeout;
   client_port.refuses_clients = [&serving] { return !serving->serving(); };
-  client_port.cors_origins = options.cors;
   client_port.host_whitelist = options.host_whitelist;
   const size_t others_max = descriptors.requests_of_peer_port_max / 2;
   http::ServerOptions metrics_port = server_options(options, others_max, {});

@@ -1,5 +1,6 @@
 """The single-member server that cases run against."""
 import json
+from collections.abc import Sequence
 
 from cluster import eventually
 from corpus import CaseError
@@ -8,8 +9,8 @@ from server import Server
 
 
 class CaseServer(Server):
-    def __init__(self, program: str) -> None:
-        super().__init__(program)
+    def __init__(self, program: str, flags: Sequence[str] = ()) -> None:
+        super().__init__(program, list(flags))
         # The recorded member lists contain etcd's default name.
         self.flags += ["--name", "default", "--initial-cluster", f"default=http://127.0.0.1:{self.peer_port}"]
         self.identity: dict[str, str] = {}  # see Normalizer

@@ -44,7 +44,7 @@ def main() -> int:
     failed = 0
     with CaseServer(args.server) as shared:
         for name, case in selected:
-            with CaseServer(args.server) if case.get("fresh") else nullcontext(shared) as server:
+            with CaseServer(args.server, case.get("flags", ())) if case.get("fresh") else nullcontext(shared) as server:
                 if report := runner(server).run(case["steps"], args.record):
                     failed += 1
                     print(f"FAIL {name}:", "\n    ".join(report[:REPORT_LINES]) + server.fate(), flush=True)

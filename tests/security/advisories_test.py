@@ -169,7 +169,7 @@ class Tls(unittest.TestCase):
         self.assertEqual(self.json_put(self.authority.member, SECRET, Authorization=token), DENIED)
 
     def test_cve_2018_1098_a_web_page_cannot_use_the_client_certificate_of_a_browser(self):
-        self.start()
+        self.start("--cors=*")
         enable_auth(self.server)
         root = self.authority.issue("root")
         self.assertEqual(self.json_put(root, OWN), OK)

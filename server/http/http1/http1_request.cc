@@ -280,7 +280,7 @@ void Http1Connection::respond_json(std::string& body) {
   count(kCallSent);
   count(kCallHandled);
   std::string& out = out_.tail();
-  if (http_1_1_ && keep_alive_ && allow_origin() == "*") {
+  if (http_1_1_ && keep_alive_ && allow_origin().empty()) {
     io_.responses().call_head(out, body.size());
   } else {
     HeadOptions options = head_options();

@@ -87,6 +87,7 @@ void GrpcCall::take(Letter& letter) {
 void GrpcCall::on_headers() {
   io_->shared().requests.fetch_add(1, std::memory_order_relaxed);
   if (!headers_.is_grpc && headers_.grpc_method == nullptr && connection_->serves_gateway()) return route();
+  if (is_from_refused_origin(io_->shared().options, headers_.route)) return refuse(403);
   if (headers_.route.method != "POST") return refuse(405);
   if (!headers_.is_grpc) return refuse(415);
   if (headers_.timeout) {

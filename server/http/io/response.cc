@@ -123,7 +123,7 @@ void Responses::refresh() {
   second_ = now;
   date_ = date_line(now);
   call_head_ = "HTTP/1.1 200 OK\r\n";
-  call_head_.append(kCors).append("*\r\n").append(kCallType).append(date_).append("Content-Length: ");
+  call_head_.append(kCallType).append(date_).append("Content-Length: ");
 }
 
 void Responses::call_head(std::string& out, size_t length) {
@@ -139,7 +139,7 @@ void Responses::head(std::string& out, const HeadOptions& options) {
   append_number(out, static_cast<size_t>(options.status));
   out.append(" ").append(reason_phrase(options.status)).append("\r\n");
   if (!options.allow_origin.empty()) out.append(kCors).append(options.allow_origin).append("\r\n");
-  if (options.allow_origin != "*") out.append("Vary: Origin\r\n");
+  if (!options.allow_origin.empty() && options.allow_origin != "*") out.append("Vary: Origin\r\n");
   if (!options.content_type.empty()) out.append("Content-Type: ").append(options.content_type).append("\r\n");
   out.append(options.more).append(date_);
   if (options.length) {

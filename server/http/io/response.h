@@ -30,14 +30,14 @@ struct HeadOptions {
   bool chunked = false;
   bool http_1_1 = true;
   bool keep_alive = true;
-  std::string_view allow_origin = "*";  // empty: no CORS headers
+  std::string_view allow_origin = {};  // empty: no CORS headers
 };
 
 // One per io thread: it remembers the current second's date and the head of a good answer.
 class Responses {
  public:
   void head(std::string& out, const HeadOptions& options);
-  // The head of a call's response message: the one that must be fast. It allows every origin.
+  // The head of a call's response message: the one that must be fast. It has no CORS headers.
   void call_head(std::string& out, size_t length);
 
   // Whole answers.

@@ -87,11 +87,10 @@ Route route_path(const Router& router, const std::string& method, std::string pa
 Route route_request(const Router& router, const ServerOptions& options, const RouteRequest& request, bool secure) {
   if (!secure && !host_allowed(options.host_whitelist, request.host))
     return text_refusal(421, host_refusal(request.host));
-  if (request.method == "OPTIONS") return {.response = PlainResponse{.content_type = {}, .body = {}}};
-  // A browser sends a POST of plain text without a preflight request, so omitting the CORS headers is not enough.
-  if (is_from_unlisted_origin(options, request) && allowed_origin(options, request).empty()) {
+  if (is_from_refused_origin(options, request)) {
     return text_refusal(403, "request refused: its origin is not listed in --cors\n");
   }
+  if (request.method == "OPTIONS") return {.response = PlainResponse{.content_type = {}, .body = {}}};
   if (plain_target(request.target)) return route_path(router, request.method, request.target, {});
   auto target = parse_target(request.target);
   if (!target) return {.response = PlainResponse{.status = 400, .body = "400 Bad Request"}};
@@ -104,8 +103,11 @@ bool needs_transport_error(std::string_view user_agent) {
 }
 
 bool is_from_unlisted_origin(const ServerOptions& options, const RouteRequest& request) {
-  return !request.origin.empty() && !is_same_origin(request.origin, request.host) &&
-         !origin_listed(options.cors_origins, request.origin);
+  return !request.origin.empty() && !origin_listed(options.cors_origins, request.origin);
+}
+
+bool is_from_refused_origin(const ServerOptions& options, const RouteRequest& request) {
+  return is_from_unlisted_origin(options, request) && !allows_all(options.cors_origins);
 }
 
 std::string_view allowed_origin(const ServerOptions& options, const RouteRequest& request) {

@@ -33,6 +33,9 @@ bool needs_transport_error(std::string_view user_agent);
 
 // A browser presents its user's certificate for any page, so such a request must not act under that name.
 bool is_from_unlisted_origin(const ServerOptions& options, const RouteRequest& request);
+// Omitting the CORS headers is not enough, because a browser sends a POST of plain text without a preflight request.
+// An origin that matches the Host header is no exception, because DNS rebinding gives any page such an origin.
+bool is_from_refused_origin(const ServerOptions& options, const RouteRequest& request);
 // The value of Access-Control-Allow-Origin; empty if the response has none.
 std::string_view allowed_origin(const ServerOptions& options, const RouteRequest& request);
 

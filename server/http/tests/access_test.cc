@@ -45,6 +45,8 @@ TEST_F(AccessTest, AnAsteriskAllowsEveryOriginAndHost) {
   const test::Response response = put_from("http://b");
   EXPECT_EQ(response.status, 200);
   EXPECT_EQ(response.header("Access-Control-Allow-Origin"), "*");
+  EXPECT_EQ(response.header("Access-Control-Allow-Methods"), "POST, GET, OPTIONS, PUT, DELETE");
+  EXPECT_EQ(response.header("Access-Control-Allow-Headers"), "accept, content-type, authorization");
 }
 
 TEST_F(AccessTest, EveryKindOfResponseNamesTheListedOrigin) {
@@ -66,15 +68,15 @@ TEST_F(AccessTest, EveryKindOfResponseNamesTheListedOrigin) {
 
 TEST_F(AccessTest, ARequestFromAnotherOriginIsNotExecuted) {
   start({.cors_origins = {"http://a"}});
-  for (const char* origin : {"http://b", "https://a", "http://a:81", "http://a.example", "null", "*"}) {
+  for (const char* origin : {"http://b", "https://a", "http://a:81", "http://a.example", "null", "*", "http://test"}) {
     const test::Response response = put_from(origin);
     EXPECT_EQ(response.status, 403) << origin;
     EXPECT_THAT(response.head, testing::Not(testing::HasSubstr("Access-Control")));
   }
   const test::Response preflight = ask("OPTIONS /v3/kv/put HTTP/1.1\r\nHost: x\r\nOrigin: http://b\r\n\r\n");
-  EXPECT_EQ(preflight.status, 200);
+  EXPECT_EQ(preflight.status, 403);
   EXPECT_THAT(preflight.head, testing::Not(testing::HasSubstr("Access-Control")));
-  EXPECT_EQ(put_from("http://test").body, R"({"header":{"revision":"1"}})");  // same origin
+  EXPECT_EQ(post("/v3/kv/put", kPutBody).body, R"({"header":{"revision":"1"}})");
 }
 
 TEST_F(AccessTest, TheOriginDoesNotCarryOverToTheNextRequest) {
@@ -136,7 +138,7 @@ TEST_F(AccessTest, TlsServesAnyHostAndLendsTheCertificateOnlyToListedOrigins) {
   };
   EXPECT_TRUE(has_name(""));
   EXPECT_TRUE(has_name("Origin: https://listed\r\n"));
-  EXPECT_TRUE(has_name("Origin: https://other\r\n"));
+  EXPECT_FALSE(has_name("Origin: https://other\r\n"));
   EXPECT_FALSE(has_name("Origin: https://unlisted\r\n"));
   EXPECT_FALSE(has_name("Origin: null\r\n"));
   std::filesystem::remove_all(directory);

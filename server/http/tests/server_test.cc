@@ -26,9 +26,7 @@ TEST_F(ServerTest, AnswersACall) {
   EXPECT_EQ(response.body, R"({"header":{"revision":"1"}})");
   EXPECT_EQ(response.header("Content-Type"), "application/json");
   EXPECT_EQ(response.header("Grpc-Metadata-Content-Type"), "application/grpc");
-  EXPECT_EQ(response.header("Access-Control-Allow-Origin"), "*");
-  EXPECT_EQ(response.header("Access-Control-Allow-Methods"), "POST, GET, OPTIONS, PUT, DELETE");
-  EXPECT_EQ(response.header("Access-Control-Allow-Headers"), "accept, content-type, authorization");
+  EXPECT_EQ(response.header("Access-Control-Allow-Origin"), "");
   EXPECT_EQ(response.header("Date").size(), std::string("Mon, 30 Nov 2026 10:21:39 GMT").size());
   EXPECT_EQ(response.header("Connection"), "");
 }
@@ -72,7 +70,7 @@ TEST(Reply, IsNotSurelyWantedAfterTheDeadlineOfTheCall) {
 }
 
 TEST_F(ServerTest, ErrorsHaveTheGatewaysEnvelope) {
-  start();
+  start({.cors_origins = {"*"}});
   const Response response = post("/v3/kv/put", "{}");
   EXPECT_EQ(response.status, 400);
   EXPECT_EQ(response.body, R"({"code":3,"message":"etcdserver: key is not provided"})");
@@ -150,7 +148,7 @@ TEST_F(ServerTest, OtherMethodsOnTheGateway) {
 }
 
 TEST_F(ServerTest, OptionsIsFineEverywhere) {
-  start();
+  start({.cors_origins = {"*"}});
   for (const char* path : {"/v3/kv/put", "/nope", "/health", "*", "//x"}) {
     const Response response = ask("OPTIONS " + std::string(path) + " HTTP/1.1\r\nHost: x\r\nOrigin: http://x\r\n\r\n");
     EXPECT_EQ(response.status, 200) << path;

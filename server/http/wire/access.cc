@@ -22,12 +22,10 @@ std::string_view host_name(std::string_view host) {
 
 }  // namespace
 
-bool allows_all(std::span<const std::string> allowed) {
-  return allowed.empty() || std::ranges::find(allowed, "*") != allowed.end();
-}
+bool allows_all(std::span<const std::string> allowed) { return std::ranges::contains(allowed, "*"); }
 
 bool host_allowed(std::span<const std::string> allowed, std::string_view host) {
-  return allows_all(allowed) || std::ranges::any_of(allowed, [&](std::string_view entry) {
+  return allowed.empty() || allows_all(allowed) || std::ranges::any_of(allowed, [&](std::string_view entry) {
            return equal_ignoring_case(host_name(entry), host_name(host));
          });
 }
@@ -48,11 +46,6 @@ bool origin_listed(std::span<const std::string> allowed, std::string_view origin
     if (entry.ends_with('/')) entry.remove_suffix(1);
     return entry != "*" && equal_ignoring_case(entry, origin);
   });
-}
-
-bool is_same_origin(std::string_view origin, std::string_view host) {
-  const size_t scheme_end = origin.find("://");
-  return scheme_end != std::string_view::npos && equal_ignoring_case(origin.substr(scheme_end + 3), host);
 }
 
 }  // namespace http

@@ -1,5 +1,5 @@
 // Decides which browser origins (--cors) and which Host headers (--host-whitelist) an HTTP/1.x request may carry.
-// An empty list, or one that contains "*", allows all. Letter case is ignored.
+// Letter case is ignored.
 #pragma once
 
 #include <span>
@@ -8,16 +8,14 @@
 
 namespace http {
 
-bool allows_all(std::span<const std::string> allowed);
+bool allows_all(std::span<const std::string> allowed);  // it contains "*"
 
-// `host` is the value of the Host header. Its port is ignored.
+// `host` is the value of the Host header. Its port is ignored. An empty list allows all hosts.
 bool host_allowed(std::span<const std::string> allowed, std::string_view host);
 // etcd's response body for a host that is not allowed.
 std::string host_refusal(std::string_view host);
 
 // Whether `origin` itself is listed; "*" does not count.
 bool origin_listed(std::span<const std::string> allowed, std::string_view origin);
-// Browsers also send Origin with a POST to the page's own host, for example behind a reverse proxy.
-bool is_same_origin(std::string_view origin, std::string_view host);
 
 }  // namespace http

@@ -85,7 +85,7 @@ class Versions(unittest.TestCase):
             self.assertEqual(json.loads(watch.stdout.readline())["error"]["message"], "etcdserver: server stopped")
 
     def test_credentials(self):
-        self.start()
+        self.start("--cors=*")
         enable_auth(self.server)
         foreign = ["-H", "Origin: https://other.test"]
         self.same(200, "/v3/kv/range", body=KEY)
@@ -93,6 +93,14 @@ class Versions(unittest.TestCase):
         self.same(401, "/v3/kv/range", "-H", "Authorization: wrong", body=KEY)
         for name in ("Authorization: Bearer", "Grpc-Metadata-Token:"):
             self.same(200, "/v3/kv/range", *foreign, "-H", f"{name} {self.server.headers['Authorization']}", body=KEY)
+
+    def test_no_web_page_is_served_by_default(self):
+        self.start(tls=False)
+        rebound = ["-H", "Host: other.test:2379", "-H", "Origin: http://other.test:2379"]
+        for headers in (["-H", "Origin: https://other.test"], ["-H", "Origin: null"], rebound):
+            self.same(403, "/v3/kv/put", *headers, "-H", "Content-Type: text/plain", body=KEY)
+            self.same(403, "/metrics", *headers)
+        self.assertEqual(self.server.post("/v3/kv/range", {"key": "aw=="})[1]["header"]["revision"], "1")
 
     def test_origins_and_hosts(self):
         self.start("--cors=https://app.test", "--host-whitelist=127.0.0.1", tls=False)
