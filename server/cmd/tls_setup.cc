@@ -1,8 +1,11 @@
 #include "cmd/tls_setup.h"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
+#include <utility>
 
+#include "base/log.h"
 #include "tls/cipher_suites.h"
 
 namespace {
@@ -22,8 +25,15 @@ Status use_self_signed(const config::Options& from, const std::string& port, Url
       if (!url.is_socket() && std::find(hosts.begin(), hosts.end(), url.host) == hosts.end()) hosts.push_back(url.host);
     }
   }
-  TRY_ASSIGN(auto made, http::self_signed(from.data_dir + "/fixtures/" + port, hosts,
-                                          static_cast<int>(from.self_signed_cert_years)));
+  const auto generate = std::bind_front(http::self_signed, from.data_dir + "/fixtures/" + port, hosts,
+                                        static_cast<int>(from.self_signed_cert_years));
+  TRY_ASSIGN(auto made, generate());
+  to.before_reload = [generate, failing = false]() mutable {
+    const auto renewed = generate();
+    if (!std::exchange(failing, !renewed) && failing) {
+      log_error("cannot renew the self-signed certificate; retrying", {{"error", renewed.error().message}});
+    }
+  };
   to.cert_file = std::move(made.cert_file);
   to.key_file = std::move(made.key_file);
   return {};

@@ -9,14 +9,18 @@
 
 #include <cerrno>
 #include <cstring>
+#include <ctime>
 #include <memory>
 
 #include "base/log.h"
 #include "tls/certificate.h"
+#include "tls/pem.h"
 #include "tls/tls_context.h"
 
 namespace http {
 namespace {
+
+constexpr int64_t kDaySeconds = 86'400;
 
 template <class T>
 using Owned = std::unique_ptr<T, void (*)(T*)>;
@@ -80,25 +84,46 @@ std::string names_of(const std::vector<std::string>& hosts) {
   return names;
 }
 
+// False for a file that cannot be read or parsed, which Tls reports.
+bool expires_within_a_day(const std::string& cert_file) {
+  const auto chain = parse_certificates(read_tls_file(cert_file).value_or(""));
+  return chain && unix_seconds(*X509_get0_notAfter(chain->front().get())) < std::time(nullptr) + kDaySeconds;
+}
+
+Result<PrivateKey> load_or_generate_key(const SelfSigned& files) {
+  if (has_content(files.key_file) && has_content(files.cert_file)) {
+    auto key = parse_private_key(read_tls_file(files.key_file).value_or(""));
+    if (!key) key.error().message.insert(0, files.key_file + ": ");
+    return key;
+  }
+  // A crash must not leave the old certificate beside the new key.
+  if (::unlink(files.cert_file.c_str()) == 0) TRY(sync_parent(files.cert_file));
+  const PrivateKey key(EVP_EC_gen("P-256"), EVP_PKEY_free);
+  if (key == nullptr) return fail(Code::kInternal, "--auto-tls: cannot generate a key");
+  TRY(write_file(files.key_file, 0600, [&](BIO* file) {
+    return PEM_write_bio_PrivateKey(file, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  }));
+  return key;
+}
+
 }  // namespace
 
 Result<SelfSigned> self_signed(const std::string& folder, const std::vector<std::string>& hosts, int years) {
+  static Mutex files_mutex;  // the client port and the metrics port renew the same files
+  MutexLock lock(files_mutex);
   SelfSigned made{folder + "/cert.pem", folder + "/key.pem"};
-  if (has_content(made.cert_file) && has_content(made.key_file)) return made;
+  if (has_content(made.cert_file) && has_content(made.key_file) && !expires_within_a_day(made.cert_file)) return made;
   TRY(make_folder(folder));
-  // A crash must not leave the old certificate beside the new key.
-  if (::unlink(made.cert_file.c_str()) == 0) TRY(sync_parent(made.cert_file));
-  const Owned<EVP_PKEY> key(EVP_EC_gen("P-256"), EVP_PKEY_free);
+  TRY_ASSIGN(const PrivateKey key, load_or_generate_key(made));
   const Owned<X509> certificate(X509_new(), X509_free);
   uint64_t serial = 0;
-  if (key == nullptr || certificate == nullptr ||
-      RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof(serial)) != 1) {
-    return fail(Code::kInternal, "--auto-tls: cannot generate a key");
+  if (certificate == nullptr || RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof(serial)) != 1) {
+    return fail(Code::kInternal, "--auto-tls: cannot generate a certificate");
   }
   X509* const x509 = certificate.get();
   X509_set_version(x509, X509_VERSION_3);
   ASN1_INTEGER_set_uint64(X509_get_serialNumber(x509), serial >> 1);
-  X509_gmtime_adj(X509_getm_notBefore(x509), 0);
+  X509_gmtime_adj(X509_getm_notBefore(x509), -kDaySeconds);  // for clients whose clocks are behind
   X509_time_adj_ex(X509_getm_notAfter(x509), 365 * years, 0, nullptr);
   X509_NAME* const name = X509_get_subject_name(x509);
   constexpr unsigned char kOrganization[] = "conclave";
@@ -112,9 +137,6 @@ Result<SelfSigned> self_signed(const std::string& folder, const std::vector<std:
   if (X509_sign(x509, key.get(), EVP_sha256()) == 0) {
     return fail(Code::kInternal, "--auto-tls: the certificate could not be signed");
   }
-  TRY(write_file(made.key_file, 0600, [&](BIO* file) {
-    return PEM_write_bio_PrivateKey(file, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
-  }));
   TRY(write_file(made.cert_file, 0644, [&](BIO* file) { return PEM_write_bio_X509(file, x509); }));
   log_info(
       "generated a self-signed certificate: connections are encrypted, but the remote side cannot verify this member's "

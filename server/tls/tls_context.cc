@@ -118,6 +118,7 @@ void Tls::watch() {
       if (!stopping_) stop_.wait_for(mutex_, options_.reload_period);
       if (stopping_) return;
     }
+    options_.before_reload();
     reload();
   }
 }

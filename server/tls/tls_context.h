@@ -94,7 +94,8 @@ struct SelfSigned {
   std::string key_file;
 };
 // --auto-tls: a key and a certificate for `hosts` (names and addresses) that it signs itself, in `folder`, which is
-// made. What lies there already is used again.
+// made. Existing files are reused. A certificate is renewed, for the same key, on its last day: any earlier would only
+// shorten the life of the copies that clients trust. Thread-safe.
 Result<SelfSigned> self_signed(const std::string& folder, const std::vector<std::string>& hosts, int years);
 
 }  // namespace http

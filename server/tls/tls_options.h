@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,7 @@ struct TlsOptions {
   TlsVersion min_version = TlsVersion::k1_2;
   TlsVersion max_version = TlsVersion::k1_3;
   std::vector<std::string> cipher_suites = {};  // Go's names
+  std::function<void()> before_reload = [] {};  // on the thread that reloads the files
   std::chrono::milliseconds reload_period = std::chrono::seconds(1);
 };
 

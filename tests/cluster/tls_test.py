@@ -6,6 +6,7 @@ tls_test.py PROGRAM
 import json, os, shutil, subprocess, sys, tempfile, time
 
 from certificates import Authority
+from cluster import eventually
 from ports import reserve_port
 from server import Server, b64
 
@@ -85,7 +86,20 @@ def with_auto_tls(program):
             assert file.read() == before, "the certificate is made once"
         assert etcdctl(server, "get", "k", files=["--cacert", cert]).stdout == b"k\nv\n"
         assert os.stat(f"{server.folder}/data/fixtures/client/key.pem").st_mode & 0o77 == 0
-    print("auto-tls: made once, and kept")
+
+        expiring = ["openssl", "req", "-x509", "-key", cert.replace("cert.pem", "key.pem"), "-subj", "/O=old", "-days", "1"]
+        for running in (True, False):
+            if not running:
+                server.kill()
+            assert run(*expiring, "-out", cert + ".old").returncode == 0
+            os.replace(cert + ".old", cert)
+            if not running:
+                server.start()
+            eventually(lambda: run("openssl", "x509", "-in", cert, "-checkend", str(99 * 365 * 86400)).returncode == 0,
+                       30, "the certificate is renewed")
+            eventually(lambda: etcdctl(server, "get", "k", files=["--cacert", cert]).stdout == b"k\nv\n",
+                       30, "the renewed certificate is served")
+    print("auto-tls: made once, kept, and renewed on its last day")
 
 
 def ports_for_metrics(program):
