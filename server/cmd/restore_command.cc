@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdio>
-#include <filesystem>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -110,25 +109,8 @@ Status convert_if_etcds(member::Restoring& what) {
   return {};
 }
 
-// A configuration file replaces all flags, but the data must not go elsewhere than the command line says.
-Status check_directory_flag(const Command& command, const std::string& flag, const std::string& effective) {
-  std::string given = effective;
-  for (size_t i = 1; i < command.rest.size(); ++i) {
-    const std::string_view argument = command.rest[i];
-    if (argument.starts_with(flag + "=")) given = argument.substr(flag.size() + 1);
-    if (command.rest[i - 1] == flag) given = argument;
-  }
-  const auto normal = [](const std::string& path) { return std::filesystem::path(path + "/").lexically_normal(); };
-  if (given.empty() || normal(given) == normal(effective)) return {};
-  return fail(Code::kInvalidArgument,
-              flag + " " + given +
-                  " conflicts with the configuration file, which replaces all flags; set it in a copy of that file");
-}
-
 Status restore(Command& command, member::RestoredFolder* restored, std::string* data_dir) {
   TRY_ASSIGN(auto parsed, config::parse(static_cast<int>(command.rest.size()), command.rest.data(), environ));
-  TRY(check_directory_flag(command, "--data-dir", parsed.options.data_dir));
-  TRY(check_directory_flag(command, "--wal-dir", parsed.options.wal_dir));
   // A member's settings may still say how it joined or survived the old cluster.
   parsed.options.existing = false;
   if (parsed.options.force_new_cluster) {

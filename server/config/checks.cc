@@ -1,6 +1,7 @@
 // The rules between flags, in etcd's words where it has them (server/embed/config.go, server/config/config.go).
 #include <algorithm>
 #include <charconv>
+#include <format>
 
 #include "config/duration.h"
 #include "config/flag.h"
@@ -37,6 +38,24 @@ Status check_listen(std::string_view flag, const std::vector<Url>& urls) {
   return {};
 }
 
+// The settings with which one port verifies the certificates of its clients.
+struct Verification {
+  std::string_view prefix;  // of the port's flags
+  std::string_view urls_flag;
+  bool requested = false;  // by any of them
+  bool has_ca = false;
+  bool uses_tls = false;
+};
+
+Status check_verification(const Verification& port) {
+  if (!port.requested || (port.has_ca && port.uses_tls)) return {};
+  const std::string cause =
+      port.uses_tls ? std::format("{}trusted-ca-file is not set, so no CA decides which are valid; set it", port.prefix)
+                    : std::format("{} has no https URL, so every caller would be served; use https", port.urls_flag);
+  return refuse(
+      std::format("{}client-cert-auth or a related flag requires client certificates, but {}", port.prefix, cause));
+}
+
 // As etcd, whose certificates are for all URLs of clients together.
 Status check_tls(Draft& draft) {
   Options& options = draft.options;
@@ -51,26 +70,16 @@ Status check_tls(Draft& draft) {
     return refuse(
         "cipher suites cannot be configured when only TLS1.3 is enabled (--cipher-suites, --tls-min-version)");
   }
-  if ((!options.client_crl_file.empty() || !options.client_cert_allowed_hostnames.empty()) &&
-      !options.client_cert_auth && options.trusted_ca_file.empty()) {
-    draft.warnings.push_back(
-        "--client-crl-file and --client-cert-allowed-hostname have no effect without --trusted-ca-file or "
-        "--client-cert-auth");
-  }
-  if (options.client_cert_auth && options.trusted_ca_file.empty()) {
-    draft.warnings.push_back(
-        "--client-cert-auth accepts certificates from all of the system's CAs; set --trusted-ca-file");
-  }
   for (const std::string& origin : options.cors) {
-    if (origin.find("://") != std::string::npos) continue;
+    if (origin == "*" || origin.contains("://")) continue;
     draft.warnings.push_back("--cors " + origin + " has no scheme, so it matches no web page; write https://" + origin);
   }
   const bool has_files = !options.cert_file.empty();
   if (has_files && options.auto_tls) draft.warnings.push_back("--auto-tls has no effect: --cert-file is given");
   std::vector<Url> urls = options.listen_client_urls;
-  for (const auto* more : {&options.listen_client_http_urls, &options.listen_metrics_urls}) {
-    urls.insert(urls.end(), more->begin(), more->end());
-  }
+  urls.append_range(options.listen_client_http_urls);
+  const bool has_secure_client_url = std::ranges::any_of(urls, &Url::is_secure);
+  urls.append_range(options.listen_metrics_urls);
   for (const Url& url : urls) {
     if (url.is_secure() && !has_files && !options.auto_tls) {
       return refuse("TLS key/cert (--cert-file, --key-file) must be provided for client url " + url.text +
@@ -81,7 +90,14 @@ Status check_tls(Draft& draft) {
                                " is not encrypted: --cert-file, --key-file and --client-cert-auth do not apply to it");
     }
   }
-  return {};
+  return check_verification(
+      {.prefix = "--",
+       .urls_flag = "--listen-client-urls",
+       .requested = options.client_cert_auth || !options.trusted_ca_file.empty() || !options.client_crl_file.empty() ||
+                    !options.client_cert_allowed_hostnames.empty(),
+       .has_ca = !options.trusted_ca_file.empty(),
+       // Without --client-cert-auth, the other flags may be meant for the metrics port alone.
+       .uses_tls = options.client_cert_auth ? has_secure_client_url : std::ranges::any_of(urls, &Url::is_secure)});
 }
 
 Status check_advertised(std::string_view flag, const std::vector<Url>& urls) {
@@ -111,17 +127,15 @@ Status check_peer_tls(Draft& draft) {
         "--peer-cert-allowed-hostname)");
   }
   const bool has_files = !options.peer_cert_file.empty();
-  const bool verifies = options.peer_client_cert_auth || !options.peer_trusted_ca_file.empty();
-  const bool restricts = !options.peer_crl_file.empty() || !options.peer_cert_allowed_cns.empty() ||
-                         !options.peer_cert_allowed_hostnames.empty();
+  const bool verifies = options.peer_client_cert_auth || !options.peer_trusted_ca_file.empty() ||
+                        !options.peer_crl_file.empty() || !options.peer_cert_allowed_cns.empty() ||
+                        !options.peer_cert_allowed_hostnames.empty();
   if (options.peer_auto_tls && has_files)
     draft.warnings.push_back("--peer-auto-tls has no effect: --peer-cert-file is given");
-  if (options.peer_auto_tls && !has_files && (verifies || restricts || !options.peer_client_cert_file.empty())) {
-    draft.warnings.push_back("the other peer TLS flags have no effect with --peer-auto-tls: peers are not verified");
-  } else if (restricts && !verifies) {
-    draft.warnings.push_back(
-        "--peer-crl-file, --peer-cert-allowed-cn and --peer-cert-allowed-hostname do not restrict incoming connections "
-        "without --peer-trusted-ca-file or --peer-client-cert-auth");
+  if (options.peer_auto_tls && !has_files && (verifies || !options.peer_client_cert_file.empty())) {
+    return refuse(
+        "--peer-auto-tls verifies no peer, so the other peer TLS flags would have no effect; remove them, or set "
+        "--peer-cert-file and --peer-key-file");
   }
   for (const Url& url : options.listen_peer_urls) {
     if (url.is_secure() && !has_files && !options.peer_auto_tls) {
@@ -134,7 +148,11 @@ Status check_peer_tls(Draft& draft) {
                                " is not encrypted and accepts any peer: the peer TLS flags do not apply to it");
     }
   }
-  return {};
+  return check_verification({.prefix = "--peer-",
+                             .urls_flag = "--listen-peer-urls",
+                             .requested = verifies,
+                             .has_ca = !options.peer_trusted_ca_file.empty(),
+                             .uses_tls = std::ranges::any_of(options.listen_peer_urls, &Url::is_secure)});
 }
 
 bool is_loopback(const Url& url) {

@@ -106,13 +106,15 @@ TEST_F(ConfigFile, AcceptsEmptyFilesWindowsTextAndJson) {
   EXPECT_EQ(options({with("{\n\t\"name\":\"b\"\n}")}).name, "b");
 }
 
-TEST_F(ConfigFile, ReplacesFlagsAndVariablesWithAWarning) {
-  const Parsed parsed = parse({"--name=flag", with("name: file"), "--max-txn-ops=x"}, {"ETCD_DATA_DIR=/d"}).value();
+TEST_F(ConfigFile, IgnoresOnlyVariablesThatProtectNothing) {
+  const std::string file = with("name: file");
+  const std::string advice = " has no effect beside --config-file; move the setting into " + path;
+  EXPECT_EQ(refusal({file, "--require-auth"}), "--require-auth" + advice);
+  EXPECT_EQ(refusal({"--data-dir=/d", file}), "--data-dir" + advice);
+  EXPECT_EQ(refusal({file}, {"ETCD_CLIENT_CERT_AUTH=true"}), "ETCD_CLIENT_CERT_AUTH" + advice);
+  const Parsed parsed = parse({file}, {"ETCD_DATA_DIR=/d"}).value();
   EXPECT_EQ(parsed.options.data_dir, "file.etcd");
-  EXPECT_THAT(parsed.warnings,
-              ElementsAre("ignored because --config-file is set: ETCD_DATA_DIR, --name, --max-txn-ops; "
-                          "move these settings into " +
-                          path));
+  EXPECT_THAT(parsed.warnings, ElementsAre("ETCD_DATA_DIR" + advice));
   EXPECT_EQ(options({}, {"ETCD_CONFIG_FILE=" + path}).name, "file");
   EXPECT_EQ(options({"--config-file=", "--name=flag"}, {"ETCD_CONFIG_FILE=" + path}).name, "flag");
 }

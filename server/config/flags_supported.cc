@@ -156,8 +156,7 @@ std::vector<Flag> make_flags_supported() {
   constexpr uint64_t kInt64Max = std::numeric_limits<int64_t>::max();
   return {
       works(kMember, "config-file", Kind::kText, "",
-            "YAML configuration file. If it is set, all other flags and environment variables are ignored.",
-            "a file path",
+            "YAML configuration file. It replaces all other flags and environment variables.", "a file path",
             [](Draft& draft, std::string_view path) -> Result<bool> {
               if (!path.empty()) TRY(apply_config_file(std::string(path), draft));
               return true;
@@ -252,7 +251,7 @@ std::vector<Flag> make_flags_supported() {
               draft.auto_compaction_retention = value;
               return true;  // what is legal depends on the mode: checks.cc
             }),
-      works(kHistory, "auto-compaction-before-quota", Kind::kSwitch, "false",
+      works(kHistory, "auto-compaction-before-quota", Kind::kSwitch, "true",
             "Compact the oldest history when the database nears its quota, whatever the retention.", "",
             store_switch(&Options::auto_compaction_before_quota)),
       works(kHistory, "watch-progress-notify-interval", Kind::kDuration, "10m0s",

@@ -44,7 +44,7 @@ struct Options {
   std::string trusted_ca_file;  // clients need a certificate of one of these
   bool client_cert_auth = false;
   bool auto_tls = false;  // without a cert_file: one that signs itself, made in data_dir
-  uint32_t self_signed_cert_years = 1;
+  uint32_t self_signed_cert_years = 100;
   TlsVersion tls_min_version = TlsVersion::k1_2;
   TlsVersion tls_max_version = TlsVersion::k1_3;
   std::vector<std::string> cipher_suites;  // Go's names, validated by server/tls; empty: the default
@@ -68,7 +68,7 @@ struct Options {
   std::string auth_token = "simple";  // as given
   std::chrono::seconds auth_token_ttl{300};
   uint32_t bcrypt_cost = 10;
-  std::vector<std::string> cors;            // empty: all origins
+  std::vector<std::string> cors;            // "*": all origins
   std::vector<std::string> host_whitelist;  // empty: all host names
   std::string audit_log;                    // empty: off
   uint64_t audit_log_max_bytes = uint64_t{100} * 1024 * 1024;
@@ -95,7 +95,7 @@ struct Options {
   uint32_t max_txn_ops = 128;
   uint32_t max_concurrent_streams = 16'384;  // open calls of one HTTP/2 connection
   AutoCompaction auto_compaction;
-  bool auto_compaction_before_quota = false;
+  bool auto_compaction_before_quota = true;
   std::chrono::nanoseconds watch_progress_notify_interval = std::chrono::minutes(10);
 
   uint64_t cache_bytes = uint64_t{64} * 1024 * 1024;  // all caches together

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "config/flag.h"
+#include "config/flag_table.h"
 #include "config/processors.h"
 #include "config/version.h"
 
@@ -83,20 +84,24 @@ void read_environment(const char* const* environ, std::vector<Given>& all, std::
   }
 }
 
-// As in etcd, a configuration file replaces all other settings.
-void prefer_config_file(std::vector<Given>& all, std::vector<std::string>& warnings) {
+// As in etcd, a configuration file replaces all other settings. Images define variables for the data directory and the
+// URLs, so a variable that protects nothing may be ignored.
+Status prefer_config_file(std::vector<Given>& all, std::vector<std::string>& warnings) {
   const auto found = std::ranges::find(all, find_flag("config-file"), &Given::flag);
-  if (found == all.end() || found->value.empty()) return;
+  if (found == all.end() || found->value.empty()) return {};
   const Given file = *found;
-  std::string ignored;
+  const std::vector<Flag> protections = security_flags();
   for (const Given& given : all) {
-    if (given.flag != file.flag) ignored += (ignored.empty() ? "" : ", ") + given.source;
-  }
-  if (!ignored.empty()) {
-    warnings.push_back("ignored because " + file.source + " is set: " + ignored + "; move these settings into " +
-                       file.value);
+    if (given.flag == file.flag) continue;
+    const std::string problem =
+        given.source + " has no effect beside " + file.source + "; move the setting into " + file.value;
+    if (given.source.starts_with("--") || std::ranges::contains(protections, given.flag->name, &Flag::name)) {
+      return refuse(problem);
+    }
+    warnings.push_back(problem);
   }
   all = {file};
+  return {};
 }
 
 struct Arguments {
@@ -163,7 +168,7 @@ Result<Parsed> parse(int argc, const char* const* argv, const char* const* envir
   std::vector<Given> all;
   read_environment(environ, all, draft.warnings);
   for (Given& given : arguments.given) remember(all, std::move(given));
-  prefer_config_file(all, draft.warnings);
+  TRY(prefer_config_file(all, draft.warnings));
   for (const Given& given : all) TRY(apply_flag(*given.flag, given.source, given.value, draft));
   TRY(check(draft));
   parsed.options = std::move(draft.options);

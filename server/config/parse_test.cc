@@ -308,12 +308,35 @@ TEST(Parse, PeerTls) {
 TEST(Parse, TlsFlagsThatProtectNothingWarn) {
   const auto warnings = [](std::vector<std::string> arguments) { return parse(std::move(arguments)).value().warnings; };
   EXPECT_THAT(warnings({"--peer-auto-tls"}), ElementsAre(HasSubstr("http://localhost:2380 is not encrypted")));
-  EXPECT_THAT(warnings({"--client-crl-file=a"}), ElementsAre(HasSubstr("have no effect without --trusted-ca-file")));
-  EXPECT_THAT(warnings({"--peer-cert-allowed-cn=a"}), ElementsAre(HasSubstr("do not restrict incoming connections")));
-  EXPECT_THAT(warnings({"--cors=a.example,http://b.example"}), ElementsAre(HasSubstr("write https://a.example")));
-  EXPECT_THAT(warnings({"--client-cert-auth"}), testing::Contains(HasSubstr("all of the system's CAs")));
-  EXPECT_THAT(warnings({"--listen-peer-urls=https://127.0.0.1:1", "--peer-auto-tls", "--peer-client-cert-auth"}),
-              ElementsAre(HasSubstr("peers are not verified")));
+  EXPECT_THAT(warnings({"--cors=a.example,http://b.example,*"}), ElementsAre(HasSubstr("write https://a.example")));
+}
+
+TEST(Parse, RefusesToRequireCertificatesThatItCannotVerify) {
+  using Flags = std::vector<std::string>;
+  for (const auto& [port, prefix, flags] :
+       {std::tuple<std::string, std::string, Flags>{
+            "client", "--", {"--client-cert-auth", "--client-crl-file=a", "--client-cert-allowed-hostname=a"}},
+        {"peer", "--peer-", {"--peer-client-cert-auth", "--peer-crl-file=a", "--peer-cert-allowed-cn=a"}}}) {
+    const auto with = [&](const std::string& urls, Flags more) {
+      more.append_range(Flags{"--listen-" + port + "-urls=" + urls, "--advertise-client-urls=https://a:1",
+                              prefix + "cert-file=c", prefix + "key-file=k"});
+      return more;
+    };
+    const std::string ca = prefix + "trusted-ca-file=ca";
+    const std::string unencrypted = "--listen-" + port + "-urls has no https URL";
+    EXPECT_THAT(refusal(with("http://127.0.0.1:1", {ca})), HasSubstr(unencrypted));
+    for (const std::string& flag : flags) {
+      EXPECT_THAT(refusal(with("http://127.0.0.1:1", {flag, ca})), HasSubstr(unencrypted));
+      EXPECT_THAT(refusal(with("https://127.0.0.1:1", {flag})), HasSubstr(prefix + "trusted-ca-file is not set"));
+      EXPECT_TRUE(parse(with("http://127.0.0.1:1,https://127.0.0.1:2", {flag, ca}))) << flag;
+    }
+  }
+  Flags metrics = {"--listen-metrics-urls=https://127.0.0.1:1", "--auto-tls", "--trusted-ca-file=ca"};
+  EXPECT_TRUE(parse(metrics));
+  metrics.emplace_back("--client-cert-auth");
+  EXPECT_THAT(refusal(metrics), HasSubstr("--listen-client-urls has no https URL"));
+  EXPECT_THAT(refusal({"--listen-peer-urls=https://127.0.0.1:1", "--peer-auto-tls", "--peer-trusted-ca-file=ca"}),
+              HasSubstr("--peer-auto-tls verifies no peer"));
 }
 
 TEST(Parse, AuthenticationAndAuditFlags) {

@@ -53,7 +53,7 @@ struct Options {
   uint64_t cache_bytes = 64ULL << 20;  // all caches together
   int64_t response_bytes_max = mvcc::kResponseBytesDefault;
   AutoCompaction auto_compaction;
-  bool compact_before_quota = false;
+  bool compact_before_quota = true;
   std::chrono::nanoseconds slow_apply_from = std::chrono::milliseconds(100);
   RowChecks row_checks;
   int index_load_threads = 0;  // that read the store while the key index is built; the simulator allows none

@@ -52,7 +52,7 @@ void add_gauges(metrics::Registry& registry, const member::Member& member) {
           [](const State& s) { return static_cast<double>(s.store.bytes_written); });
   registry.gauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.",
                  [&member] { return static_cast<double>(member.options().quota_bytes); });
-  registry.gauge("conclave_auto_compaction_before_quota", "1 if --auto-compaction-before-quota is set.",
+  registry.gauge("conclave_auto_compaction_before_quota", "0 with --auto-compaction-before-quota=false, otherwise 1.",
                  [&member] { return member.options().compact_before_quota ? 1.0 : 0.0; });
   registry.gauge("etcd_server_version", "Which version is running. 1 for 'server_version' label with current version.",
                  [] { return 1.0; }, {{"server_version", std::string(config::kEtcdVersion)}});

@@ -120,9 +120,13 @@ class Flags(unittest.TestCase):
                         f"listen-client-urls: {client}\nadvertise-client-urls: {client}\n"
                         f"listen-peer-urls: {peer}\ninitial-advertise-peer-urls: {peer}\n")
         server.environment["ETCD_CONFIG_FILE"] = str(path)
+        server.command = lambda: [PROGRAM, "--require-auth"]
+        server.start(wait=False)
+        self.assertNotEqual(server.process.wait(30), 0)
+        self.assertIn("--require-auth has no effect beside ETCD_CONFIG_FILE", server.log())
+        server.command = lambda: [PROGRAM]
         server.start()
         self.assertEqual(server.post("/v3/cluster/member/list", {})[1]["members"][0]["name"], "from-file")
-        server.await_log("ignored because ETCD_CONFIG_FILE is set: --name, --data-dir,")
 
 
 if __name__ == "__main__":

@@ -135,9 +135,7 @@ class Directories(unittest.TestCase):
         self.populate()
         settings = self.root / "conclave.yml"
         settings.write_text(f"data-dir: {self.root}/configured\n")
-        for flags in ([], [f"--data-dir={self.root}/configured/", self.wal_dir]):
-            message = f"{self.log if flags else self.data} conflicts with the configuration file"
-            self.assert_refused(message, f"--config-file={settings}", *flags, restore=True)
+        self.assert_refused("has no effect beside --config-file", f"--config-file={settings}", restore=True)
 
     def test_a_restore_marker_does_not_condemn_data_that_was_moved_back(self):
         self.populate()

@@ -1,4 +1,4 @@
-"""lock_quota_test.py PROGRAM: with the Compose settings, lock traffic of ten times the quota never fails."""
+"""lock_quota_test.py PROGRAM: with default flags or a retention, lock traffic of ten times the quota never fails."""
 import itertools
 import sys
 import unittest
@@ -6,7 +6,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 from accounts import call
 from cluster import Cluster, eventually
-from compose_settings import compose_flags
 from server import b64
 
 QUOTA, NAME_BYTES, CLIENTS = 2 << 20, 8000, 4
@@ -28,8 +27,14 @@ def lock_and_unlock(cluster):
 
 
 class LockQuota(unittest.TestCase):
-    def test_no_lock_fails(self):
-        flags = [*compose_flags(), f"--quota-backend-bytes={QUOTA}", "--election-timeout=3000"]
+    def test_without_flags(self):
+        self.check_that_no_lock_fails()
+
+    def test_with_a_retention(self):
+        self.check_that_no_lock_fails("--auto-compaction-retention=1h")
+
+    def check_that_no_lock_fails(self, *flags):
+        flags = [*flags, f"--quota-backend-bytes={QUOTA}", "--election-timeout=3000"]
         with Cluster(PROGRAM, flags=flags) as cluster, ThreadPoolExecutor(CLIENTS) as pool:
             list(pool.map(lock_and_unlock, [cluster] * CLIENTS))
             self.assertEqual(int(cluster.leader().read("x")["header"]["revision"]), 1 + 2 * LOCKS * CLIENTS)

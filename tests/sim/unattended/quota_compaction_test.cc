@@ -21,7 +21,6 @@ class QuotaCompaction : public testing::Test {
     scenario_ =
         std::make_unique<Scenario>(Scenario::Setup{.nodes = nodes, .options = [adjust](member::Options& options) {
                                                      options.quota_bytes = kQuota;
-                                                     options.compact_before_quota = true;
                                                      adjust(options);
                                                    }});
     node_ = scenario_->await_leader();
