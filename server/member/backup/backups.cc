@@ -43,7 +43,10 @@ Status Backups::open() {
   if (status) status = directory_.prepare();
   opened_ = status.has_value();
   tried_to_open_ = true;
-  if (opened_) return {};
+  if (opened_) {
+    options_.on_opened();
+    return {};
+  }
   return ::fail(status.error().code, "cannot use --backup-dir " + options_.directory + ": " + status.error().message +
                                          "; choose a directory that this user can write to");
 }

@@ -24,6 +24,7 @@ struct BackupOptions {
   std::string directory;
   Time interval{};
   size_t keep = 1;
+  std::function<void()> on_opened = [] {};  // the directory exists; may block on its disk
 };
 
 class Backups final : public Stage {

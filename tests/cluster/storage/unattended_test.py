@@ -78,6 +78,7 @@ class Backups(unittest.TestCase):
         self.assertEqual(metric(server, LAST_SUCCESS), saved_at)
         self.assertEqual(metric(server, "conclave_backup_last_size_bytes"), backup.stat().st_size)
         self.assertEqual(metric(server, "conclave_backup_interval_seconds"), 3600)
+        self.assertEqual(metric(server, "conclave_backup_on_data_disk"), 1)
         self.assertEqual(metric(server, "conclave_backup_failures_total"), 0)
 
     def test_a_hanging_disk_delays_neither_requests_nor_shutdown(self):
