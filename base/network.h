@@ -22,8 +22,6 @@ class Network {
     kSnapshot = 3,  // chunks of snapshots, asked for one by one by the member that needs them
   };
   static constexpr int kLanes = 4;
-  static constexpr uint16_t kFormatAuth = 2;  // the first format whose members can apply authentication entries
-  static constexpr uint16_t kFormatOnce = 4;  // the same for the entries of exactly-once writes
   static constexpr size_t kFrameBytesMax = 64 << 20;
 
   // What a joining member requests from an existing one.
@@ -72,11 +70,4 @@ class Network {
 
   // Any thread; never blocks. False: no connection, or the lane's queue is full; the frame is dropped.
   virtual bool send(uint64_t to, Lane lane, Bytes frame) = 0;
-
-  // Any thread. The format version in the most recent accepted handshake with `peer`, in either direction; 0 if there
-  // was none since this process started. Handshakes with all peers happen without traffic.
-  virtual uint16_t peer_format(uint64_t peer) const = 0;
-  // Any thread, also before start(). From now on, peers and join requests of an older format are refused, and existing
-  // connections to such peers are closed. The requirement is never lowered.
-  virtual void require_format(uint16_t format) = 0;
 };

@@ -88,13 +88,14 @@ function(conclave_long_test name)
   set_tests_properties(${name} PROPERTIES LABELS long RUN_SERIAL ON TIMEOUT 14400 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endfunction()
 
-# The versions in scripts/releases.txt, for the compatibility tests.
-function(conclave_released_versions result)
+# The last version in scripts/releases.txt, which the compatibility tests build. Golden files cover the earlier ones.
+function(conclave_previous_release result)
   set(list ${PROJECT_SOURCE_DIR}/scripts/releases.txt)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${list})
   file(STRINGS ${list} versions REGEX "^[0-9]")
   list(TRANSFORM versions REPLACE " .*" "")
-  set(${result} ${versions} PARENT_SCOPE)
+  list(GET versions -1 version)
+  set(${result} ${version} PARENT_SCOPE)
 endfunction()
 
 # Registers tests that cannot run because an optional toolchain is missing. The summary names them; with CI=true they fail.

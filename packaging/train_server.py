@@ -132,7 +132,6 @@ def train(build: Path) -> None:
     command = shlex.quote(str(build / "bin/conclave")) + " {flags} --election-timeout 5000"
     # After a failure, the members are killed first, which ends the clients' threads.
     with ThreadPoolExecutor(6) as pool, running_cluster(command, 3) as members:
-        leader(members).call("once/enable")  # a new cluster does this itself, but may serve requests earlier
         settle(members)
         clients = [pool.submit(client, member, f"{client.__name__}/{member.name}")
                    for client in (json_client, grpc_client) for member in members]

@@ -93,7 +93,6 @@ Status Applier::bootstrap(const std::vector<Member>& members, uint64_t index, ui
   meta.applied_term = term;
   Members all;
   for (const Member& member : members) TRY(all.add(member));
-  if (index != 0) all.begin_with_once_support();
   return set_members(std::move(all), std::move(meta));
 }
 
@@ -382,11 +381,6 @@ std::vector<etcdserverpb::AlarmMember> Applier::automatic_alarms() const {
 Applier::OnceStats Applier::once_stats() const {
   MutexLock lock(state_->mutex);
   return state_->once_stats;
-}
-
-bool Applier::began_with_once_support() const {
-  MutexLock lock(state_->mutex);
-  return state_->members.began_with_once_support();
 }
 
 uint64_t Applier::recovery_term() const {

@@ -121,8 +121,7 @@ class Applier {
     int64_t repeats = 0;
   };
   OnceStats once_stats() const;
-  bool began_with_once_support() const;  // see Members
-  uint64_t recovery_term() const;        // likewise
+  uint64_t recovery_term() const;  // likewise
 
  private:
   struct State;

@@ -33,7 +33,6 @@ Result<Members> Members::parse(const Bytes& stored) {
     if (i < list.folder_ids_size()) member.folder_id = list.folder_ids(i);
   }
   members.removed_.insert(list.removed().begin(), list.removed().end());
-  members.began_with_once_support_ = list.began_with_once_support();
   members.recovery_term_ = list.recovery_term();
   return members;
 }
@@ -45,7 +44,6 @@ Bytes Members::serialize() const {
     list.add_folder_ids(member.folder_id);
   }
   for (const uint64_t id : removed_) list.add_removed(id);
-  list.set_began_with_once_support(began_with_once_support_);
   list.set_recovery_term(recovery_term_);
   return list.SerializeAsString();
 }
@@ -64,13 +62,7 @@ Status Members::set_attributes(const conclavepb::MemberAttributes& attributes) {
   position->second.name = attributes.name();
   position->second.client_urls.assign(attributes.client_urls().begin(), attributes.client_urls().end());
   position->second.folder_id = attributes.folder_id();
-  if (!attributes.supports_once()) began_with_once_support_ = false;
   return {};
-}
-
-bool Members::began_with_once_support() const {
-  const auto has_announced = [](const auto& entry) { return entry.second.folder_id != 0; };
-  return began_with_once_support_ && std::ranges::all_of(members_, has_announced);
 }
 
 Status Members::change(const MembershipChange& change) {

@@ -48,10 +48,6 @@ class Members {
   // The errors of etcd's membership package; what is refused changes nothing.
   Status change(const conclavepb::MembershipChange& change);
 
-  // Marks a new or restored cluster. An announcement of an earlier release removes the mark.
-  void begin_with_once_support() { began_with_once_support_ = true; }
-  bool began_with_once_support() const;  // and every member has announced itself
-
   // The Raft term of the last restore or forced start that needs a revision jump, or 0.
   void set_recovery_term(uint64_t term) { recovery_term_ = term; }
   uint64_t recovery_term() const { return recovery_term_; }
@@ -66,7 +62,6 @@ class Members {
   Status check_peer_urls(uint64_t id, const std::vector<std::string>& urls) const;
   std::map<uint64_t, Member> members_;
   std::set<uint64_t> removed_;
-  bool began_with_once_support_ = false;
   uint64_t recovery_term_ = 0;
 };
 

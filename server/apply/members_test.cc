@@ -37,27 +37,6 @@ TEST(Members, AttributesComeLater) {
   EXPECT_EQ(Members::parse("\xff").error().code, Code::kDataLoss);
 }
 
-TEST(Members, ANewClusterMayEnableExactlyOnceWritesUnlessAnEarlierReleaseHasAnnouncedItself) {
-  Members members;
-  for (const char* url : {"http://a:1", "http://b:1"}) {
-    ASSERT_TRUE(members.add({.id = members.list().size() + 1, .name = {}, .peer_urls = {url}, .client_urls = {}}));
-  }
-  const auto may_enable_after = [&members](uint64_t id, bool supports_once) {
-    conclavepb::MemberAttributes attributes;
-    attributes.set_id(id);
-    attributes.set_folder_id(id);
-    attributes.set_supports_once(supports_once);
-    EXPECT_TRUE(members.set_attributes(attributes));
-    members = Members::parse(members.serialize()).value();
-    return members.began_with_once_support();
-  };
-  members.begin_with_once_support();
-  EXPECT_FALSE(may_enable_after(1, true));
-  EXPECT_TRUE(may_enable_after(2, true));
-  EXPECT_FALSE(may_enable_after(2, false));
-  EXPECT_FALSE(may_enable_after(2, true)) << "an upgraded cluster waits for its operator";
-}
-
 TEST(Members, Changes) {
   Members members;
   EXPECT_TRUE(members.change(change(MembershipChange::ADD, 1, "http://a")));

@@ -183,19 +183,15 @@ Reply register_client(Batch& batch, const Entry& entry, uint64_t index) {
   return Reply{.response = std::move(response)};
 }
 
-Reply enable_clients(Batch& batch) {
-  batch.clients.enable();
-  auto response = std::make_unique<conclavepb::EnableResponse>();
-  response->mutable_header()->set_revision(batch.writer.revision());
-  return Reply{.response = std::move(response)};
-}
-
 }  // namespace
 
 Result<Reply> change_clients(Batch& batch, const Entry& entry, uint64_t index) {
   const ClientChange::Kind kind = entry.client_change().kind();
-  if (kind == ClientChange::ENABLE) return enable_clients(batch);
-  if (!batch.clients.enabled()) return refuse(Code::kFailedPrecondition, once::kErrorNotEnabled);
+  if (kind == ClientChange::ENABLE) {
+    batch.clients.enable();
+    return Reply{};
+  }
+  if (!batch.clients.enabled()) return refuse(Code::kFailedPrecondition, once::kErrorUnknownClient);
   IdentifiedWrite write(batch, entry, index);
   switch (kind) {
     case ClientChange::REGISTER:

@@ -18,13 +18,12 @@ Time MemberOf::housekeeping(Time now) {
   }
   if (alarms_->diverged_members_changed()) hash_check_->wake();
   write_queue_->resume();
-  once_->exclude_old_peers();
   if (failure_.out_of_space() || !stall_monitor_->serving())
     return now + kHousekeepingEvery;  // proposals would be rejected
   const RaftStatus raft = loop_->status();
   const bool in_term = active_.published().applied_term == raft.term;
   if (raft.leader == raft::kNobody || !in_term) return now + (announced_.load() ? kHousekeepingEvery : kSoon);
-  if (!once_->enable_if_new_cluster()) announce();  // so a new cluster whose members are all ready has it enabled
+  announce();
   renew_tokens(now);
   quota_->update_alarm(now);
   alarms_->clear_for_removed_members();
@@ -67,7 +66,6 @@ void MemberOf::announce() {
   attributes.set_id(member_id());
   attributes.set_name(options_.name);
   attributes.set_folder_id(folder_.id);
-  attributes.set_supports_once(true);
   for (const std::string& url : options_.client_urls) attributes.add_client_urls(url);
   propose(std::move(command), [this](const Result<apply::Message>&) { announcing_ = false; });
 }

@@ -217,12 +217,9 @@ Status MemberOf::checkpoint_now(wal::WalBatch batch) {
 
 void MemberOf::build_stages() {
   if (around_.network) network_ = around_.network(cluster_id(), member_id(), folder_.id);
-  connect_auth();
   const Propose propose = std::bind_front(&MemberOf::propose_entry, this);
   alarms_.emplace(*applier_, propose);
-  once_.emplace(OnceGate::Parts{*applier_, world_.random, network_.get(), member_id(),
-                                std::bind_front(&MemberOf::linearize, this), propose},
-                meters_.registry);
+  once_.emplace(*applier_, world_.random, propose, meters_.registry);
   quota_.emplace(Quota::Parts{world_.clock, active_, *alarms_, member_id(), options_.quota_bytes}, propose);
   write_queue_.emplace(WriteQueue::Parts{
       .clock = world_.clock,
@@ -232,7 +229,7 @@ void MemberOf::build_stages() {
       .copied_bytes_max = options_.response_bytes_max,
       .propose = [this](Command command) { return loop_->propose(std::move(command)); },
       .defer = [this](std::function<void()> work) { return reads_->push(std::move(work)); },
-      .refuse_unless_repeat = std::bind_front(&OnceGate::refuse_unless_repeat, &*once_),
+      .refuse_unless_repeat = std::bind_front(&OnceProposer::refuse_unless_repeat, &*once_),
   });
   wal_.emplace(
       std::move(folder_.wal), world_.clock, failure_, meters_.registry, around_.activity->wal_sync,

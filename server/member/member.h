@@ -100,8 +100,6 @@ class Member {
   virtual auth::Authority& auth() = 0;
   virtual const auth::Sessions& sessions() const = 0;
 
-  virtual conclavepb::OnceStatusResponse once_status() const = 0;  // without its header
-
   struct State {
     uint64_t cluster_id = 0;
     uint64_t member_id = 0;

@@ -1,10 +1,8 @@
-// A member's part in authentication: tokens from the log, and keeping format 2 away from members that cannot read it.
+// A member's part in authentication: loading, renewing and replicating tokens.
 #include <algorithm>
 
-#include "auth/change.h"
 #include "base/log.h"
 #include "member/member_of.h"
-#include "member/runtime/peer_formats.h"
 
 namespace member {
 namespace {
@@ -67,32 +65,6 @@ void MemberOf::replicate_tokens(Time lead) {
     }
     propose_entry(std::move(command), [](const Result<apply::Message>&) {}, {});
   }
-}
-
-void MemberOf::connect_auth() {
-  if (!network_) return;
-  const auto exclude_old_peers = [this](const auth::State& state) {
-    if (state.in_use()) network_->require_format(Network::kFormatAuth);
-  };
-  exclude_old_peers(*auth().state());
-  auth_subscription_.emplace(auth(), exclude_old_peers);
-}
-
-// The first effective change commits the cluster to format 2. A change that fails or has no effect stays out of the
-// log, so it works in a mixed cluster and leaves the data readable by older releases.
-void MemberOf::propose_first_auth_change(conclavepb::Entry command, Done done, Wanted wanted) {
-  linearize([this, command = std::move(command), done = std::move(done), wanted = std::move(wanted)](Status current) {
-    if (!current) return done(::fail(std::move(current.error())));
-    if (const auth::StatePtr state = auth().state(); !state->in_use()) {
-      const auto next = auth::apply_change(state, command.auth_change());
-      if (!next) return done(::fail(next.error()));
-      if (*next == state) return done(apply::Message{});
-      const Feature feature{Network::kFormatAuth, "authentication", "change users, roles or authentication"};
-      const Status supported = check_peers_support(feature, members(), member_id(), network_.get());
-      if (!supported) return done(::fail(supported.error()));
-    }
-    propose_entry(command, done, wanted);
-  });
 }
 
 }  // namespace member

@@ -1,7 +1,7 @@
 // The one Member there is: the stages of one data folder, wired together. Private to this folder.
 //   member.cc            opens, wires, starts and stops
 //   member_requests.cc   what clients ask for
-//   member_auth.cc       tokens, and the first auth change
+//   member_auth.cc       tokens
 //   member_network.cc    what other members send
 //   housekeeping.cc      what a member does by itself from time to time
 #pragma once
@@ -21,7 +21,7 @@
 #include "member/data/founding.h"
 #include "member/integrity/hash_check.h"
 #include "member/member.h"
-#include "member/once_gate.h"
+#include "member/once_proposer.h"
 #include "member/runtime/active_store.h"
 #include "member/runtime/request_meters.h"
 #include "member/runtime/stage_thread.h"
@@ -70,7 +70,6 @@ class MemberOf final : public Member, private Network::Receiver {
   watch::Hub& watches() override { return *hub_; }
   auth::Authority& auth() override { return applier_->auth(); }
   const auth::Sessions& sessions() const override { return sessions_; }
-  conclavepb::OnceStatusResponse once_status() const override;
   State state() const override;
   Status serving() const override;
   Status data_trusted() const override { return hash_check_->serving(); }
@@ -105,8 +104,6 @@ class MemberOf final : public Member, private Network::Receiver {
   Status load_tokens();
   void replicate_tokens(Time lead);
   void renew_tokens(Time now);
-  void connect_auth();
-  void propose_first_auth_change(conclavepb::Entry command, Done done, Wanted wanted);
 
   // member_network.cc
   void on_frame(uint64_t from, Network::Lane lane, Bytes frame) override;
@@ -142,7 +139,6 @@ class MemberOf final : public Member, private Network::Receiver {
   std::unique_ptr<Network> network_;
   auth::Sessions sessions_{options_.auth_token_ttl};
   uint64_t tokens_follow_index_ = 0;  // of the last snapshot offered; snapshot stage only
-  std::optional<auth::Authority::Subscription> auth_subscription_;
   std::optional<WalStage> wal_;
   std::optional<ApplyStage> apply_;
   std::optional<CheckpointStage> checkpoint_;
@@ -157,7 +153,7 @@ class MemberOf final : public Member, private Network::Receiver {
   std::optional<StallMonitor> stall_monitor_;
   Compactor compactor_;
   std::optional<AlarmKeeper> alarms_;
-  std::optional<OnceGate> once_;
+  std::optional<OnceProposer> once_;
   std::optional<Quota> quota_;
   std::optional<WriteQueue> write_queue_;
   std::deque<StageThread> threads_;

@@ -42,9 +42,6 @@ void MemberOf::propose(conclavepb::Entry command, Done done, Wanted wanted) {
   if (apply::version_of(command) == apply::kOnceEntryVersion) {
     return once_->propose(std::move(command), std::move(done), std::move(wanted));
   }
-  if (command.has_auth_change() && !auth().state()->in_use()) {
-    return propose_first_auth_change(std::move(command), std::move(done), std::move(wanted));
-  }
   propose_entry(std::move(command), std::move(done), std::move(wanted));
 }
 
@@ -133,15 +130,6 @@ void MemberOf::read_saved(const SavedStream& stream, uint64_t offset, std::funct
     }
     done(std::move(piece));
   });
-}
-
-conclavepb::OnceStatusResponse MemberOf::once_status() const {
-  const once::Table::Stats table = applier_->once_stats().table;
-  conclavepb::OnceStatusResponse status;
-  status.set_enabled(table.enabled);
-  status.set_clients(table.clients);
-  if (const Status may = once_->may_enable(); !table.enabled && !may) status.set_obstacle(may.error().message);
-  return status;
 }
 
 Status MemberOf::serving() const {

@@ -14,8 +14,6 @@ namespace once {
 // The numbers of one request are less than this far above its floor.
 inline constexpr uint64_t kWindow = 4096;
 
-inline constexpr const char* kErrorNotEnabled =
-    "etcdserver: exactly-once writes are not enabled; run `conclavectl exactly-once enable`";
 inline constexpr const char* kErrorUnknownClient =
     "etcdserver: unknown client ID; the outcome of its unfinished writes is unknown. Register again";
 inline constexpr const char* kErrorBarred =

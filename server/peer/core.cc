@@ -8,8 +8,6 @@ void Roster::set(std::map<uint64_t, uint64_t> peers, std::set<uint64_t> removed)
   MutexLock lock(mutex_);
   peers_ = std::move(peers);
   removed_ = std::move(removed);
-  for (auto at = formats_.begin(); at != formats_.end();)
-    at = peers_.contains(at->first) ? std::next(at) : formats_.erase(at);
 }
 
 Roster::Standing Roster::of(uint64_t id, uint64_t folder) const {
@@ -31,18 +29,6 @@ bool Roster::admit(uint64_t id) {
 void Roster::dismiss(uint64_t id) {
   MutexLock lock(mutex_);
   peers_.erase(id);
-  formats_.erase(id);
-}
-
-void Roster::note_format(uint64_t id, uint16_t format) {
-  MutexLock lock(mutex_);
-  if (peers_.contains(id)) formats_[id] = format;
-}
-
-uint16_t Roster::format_of(uint64_t id) const {
-  MutexLock lock(mutex_);
-  const auto found = formats_.find(id);
-  return found == formats_.end() ? 0 : found->second;
 }
 
 Timing::Timing(const Options& options) : now(options.now) {
@@ -61,11 +47,6 @@ Core::Core(Options the_options, metrics::Registry& metrics)
       meters(metrics, options.member_id),
       jitter(static_cast<std::minstd_rand::result_type>(
           options.member_id ^ static_cast<uint64_t>(SteadyClock::now().time_since_epoch().count()))) {}
-
-std::string format_too_old(uint16_t format, uint16_t required) {
-  return "the peer uses format " + std::to_string(format) + ", but the cluster's data requires format " +
-         std::to_string(required) + "; upgrade the peer";
-}
 
 const char* lane_name(Network::Lane lane) {
   switch (lane) {

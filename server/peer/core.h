@@ -1,7 +1,6 @@
 // What all connections of a network share. Belongs to the network's thread, but for what says otherwise.
 #pragma once
 
-#include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <chrono>
 #include <functional>
@@ -34,15 +33,11 @@ class Roster {
   Standing of(uint64_t id, uint64_t folder) const EXCLUDES(mutex_);  // folder 0: it is not told
   bool admit(uint64_t id) EXCLUDES(mutex_);                          // as a peer, unless it was removed
   void dismiss(uint64_t id) EXCLUDES(mutex_);                        // is a stranger again
-  // The format in the peer's last accepted handshake; 0: none.
-  void note_format(uint64_t id, uint16_t format) EXCLUDES(mutex_);
-  uint16_t format_of(uint64_t id) const EXCLUDES(mutex_);
 
  private:
   mutable Mutex mutex_;
   std::map<uint64_t, uint64_t> peers_ GUARDED_BY(mutex_);  // by id, with their folders
   std::set<uint64_t> removed_ GUARDED_BY(mutex_);
-  std::map<uint64_t, uint16_t> formats_ GUARDED_BY(mutex_);
 };
 
 // The durations follow from the election timeout, which counts as kElectionTimeoutMin at least.
@@ -69,7 +64,6 @@ struct Core {
   const uint64_t process_id = static_cast<uint64_t>(SteadyClock::now().time_since_epoch().count());
   Meters meters;
   Roster roster;
-  std::atomic<uint16_t> format_required{kFormatOldest};  // any thread
   Resolver resolver{io};
   AddressCheck address_check{io, resolver};
   LogLimit log_limit{1, kLogPeriod};
@@ -90,8 +84,6 @@ struct Core {
 
   const LaneLimits& limits(Network::Lane lane) const { return options.lanes[static_cast<size_t>(lane)]; }
 };
-
-std::string format_too_old(uint16_t format, uint16_t required);  // the reason for refusing a peer
 
 const char* lane_name(Network::Lane lane);
 

@@ -103,8 +103,7 @@ void Door::tick(TimePoint now) {
 void Door::expel() {
   for (const auto& inbound : all()) {
     if (!inbound->admitted()) continue;
-    const bool is_peer = core_.roster.of(inbound->peer(), inbound->folder()) == Roster::Standing::kPeer;
-    if (!is_peer || inbound->format() < core_.format_required) inbound->close();
+    if (core_.roster.of(inbound->peer(), inbound->folder()) != Roster::Standing::kPeer) inbound->close();
   }
 }
 

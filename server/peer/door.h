@@ -21,7 +21,7 @@ class Door {
   void open(const std::vector<Listener::Socket>& sockets);  // owns them from here on
   void adopt_reverse(std::shared_ptr<Stream> stream);       // admitted like an accepted connection
   void tick(TimePoint now);
-  void expel();  // those who are no peers any more, or whose format is too old
+  void expel();  // those who are no peers any more
   void close();
 
   // By a connection: its hello was accepted. An older one of the same peer and lane is closed: the sender has given it

@@ -1,5 +1,8 @@
 #include "peer/hello.h"
 
+#include <algorithm>
+#include <format>
+
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "peer/limits.h"
@@ -18,7 +21,7 @@ constexpr size_t kCrcOffset = 12;
 constexpr size_t kHelloBodyBytes = 32;
 constexpr size_t kHelloUrlsBytesMax = kHelloBodyBytesMax - kHelloBodyBytes - sizeof(uint16_t) - 2 * sizeof(uint64_t);
 constexpr size_t kAnswerBodyBytes = 24;
-constexpr uint8_t kOffersReverse = 1;  // in the flags of a hello
+constexpr uint8_t kHelloFlags = 1;  // release 0.5.0 sends reverse requests only to peers that set this bit
 
 uint32_t checksum(BytesView preamble, BytesView body) { return crc32c(body, crc32c(preamble.first(kCrcOffset))); }
 
@@ -39,11 +42,15 @@ Status check(BytesView preamble, BytesView body, size_t body_bytes_min) {
   if (checksum(preamble, body) != load_integer<uint32_t>(preamble, kCrcOffset)) {
     return fail(Code::kDataLoss, "the checksum does not match");
   }
+  const auto format = load_integer<uint16_t>(preamble, 4);
   const auto oldest = load_integer<uint16_t>(preamble, 6);
-  if (oldest > kFormat) {
-    return fail(Code::kUnimplemented, "format " + std::to_string(load_integer<uint16_t>(preamble, 4)) +
-                                          " needs a reader of format " + std::to_string(oldest) +
-                                          " or newer, this member's is " + std::to_string(kFormat));
+  if (format < kFormatOldest || oldest > kFormat) {
+    return fail(
+        Code::kUnimplemented,
+        std::format("the member with peer format {} is too old for the member with format {}. A rolling upgrade "
+                    "works only from the previous release: stop all members and upgrade them together, or "
+                    "upgrade one release at a time",
+                    std::min(format, kFormat), std::max(format, kFormat)));
   }
   if (body.size() < body_bytes_min) return fail(Code::kDataLoss, "the body is too short");
   return {};
@@ -74,7 +81,7 @@ Bytes encode(const Hello& hello) {
   Bytes body;
   append_integer(body, static_cast<uint8_t>(hello.kind));
   append_integer(body, static_cast<uint8_t>(hello.lane));
-  append_integer(body, hello.offers_reverse ? kOffersReverse : uint8_t{0});
+  append_integer(body, kHelloFlags);
   body.append(5, '\0');
   append_integer(body, hello.cluster);
   append_integer(body, hello.sender);
@@ -133,8 +140,7 @@ Result<Hello> parse_hello(BytesView preamble, BytesView body) {
               .sender = load_integer<uint64_t>(body, 16),
               .addressee = load_integer<uint64_t>(body, 24),
               .format = load_integer<uint16_t>(preamble, 4),
-              .format_oldest = load_integer<uint16_t>(preamble, 6),
-              .offers_reverse = (load_integer<uint8_t>(body, 2) & kOffersReverse) != 0};
+              .format_oldest = load_integer<uint16_t>(preamble, 6)};
   TRY(parse_rest(body.subspan(kHelloBodyBytes), hello));
   return hello;
 }

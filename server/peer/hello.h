@@ -12,8 +12,9 @@
 
 namespace peer {
 
-inline constexpr uint16_t kFormat = 4;        // what this build writes
-inline constexpr uint16_t kFormatOldest = 1;  // the oldest reader that can cope with it
+// Each release raises the format. Members of adjacent releases can form a cluster, so that upgrades can be rolling.
+inline constexpr uint16_t kFormat = 5;
+inline constexpr uint16_t kFormatOldest = kFormat - 1;
 inline constexpr size_t kPreambleBytes = 16;  // before either body; this much never changes its layout
 inline constexpr uint8_t kMagicFirst = 0xc7;  // no letter: HTTP begins with one, TLS with 0x16
 
@@ -34,7 +35,6 @@ struct Hello {
   uint64_t folder_id = 0;  // of the sender's data folder; 0: it does not say
   uint16_t format = kFormat;
   uint16_t format_oldest = kFormatOldest;  // the oldest format that the sender accepts in a peer
-  bool offers_reverse = false;             // the sender understands FrameType::kReverseRequest
   uint64_t process_id = 0;                 // differs at each start of the sender; 0: not given
   bool is_question() const { return kind == Kind::kAsk || kind == Kind::kAskLocalView; }
   friend bool operator==(const Hello&, const Hello&) = default;
@@ -74,7 +74,7 @@ enum class Side : uint8_t { kHello, kAnswer };
 
 // `bytes` has kPreambleBytes. kDataLoss: not ours, or longer than the limit for that side.
 Result<Preamble> parse_preamble(BytesView bytes, Side side);
-// The checksum covers the preamble too. kDataLoss: it does not fit. kUnimplemented: for newer readers only. kUnknown: a
+// The checksum covers the preamble too. kDataLoss: it does not fit. kUnimplemented: one side is too old. kUnknown: a
 // kind, lane or verdict that this version does not have.
 Result<Hello> parse_hello(BytesView preamble, BytesView body);
 Result<Answer> parse_answer(BytesView preamble, BytesView body);

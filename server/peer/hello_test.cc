@@ -63,7 +63,7 @@ Bytes from_hex(std::string_view hex) {
 // These bytes follow docs/internals/format-peer.md and must never change.
 TEST(Hello, GoldenBytesOfEachFormat) {
   const Bytes hello_body = from_hex(
-      "0003000000000000010000000000000002000000000000000300000000000000"
+      "0003010000000000010000000000000002000000000000000300000000000000"
       "0c0068747470733a2f2f613a310a0400000000000000");
   const Bytes answer_body = from_hex("000000000000000001000000000000000300000000000000");
   struct Golden {
@@ -73,11 +73,9 @@ TEST(Hello, GoldenBytesOfEachFormat) {
     std::string_view answer_preamble;
   };
   for (const Golden& golden : {
-           Golden{1, 1, "c743567001000100360000001885459d", "c74356610100010018000000795bd4d2"},
-           Golden{2, 1, "c74356700200010036000000f2995588", "c74356610200010018000000242a3f94"},
-           Golden{2, 2, "c743567002000200360000001f759916", "c743566102000200180000003fe9f2aa"},
-           Golden{4, 1, "c7435670040001003600000026a075a2", "c743566104000100180000009ec8e919"},
-           Golden{4, 4, "c74356700400040036000000e0e3cc04", "c74356610400040018000000b38dbf5a"},
+           Golden{4, 1, "c743567004000100360000008c541b06", "c743566104000100180000009ec8e919"},
+           Golden{4, 4, "c743567004000400360000004a17a2a0", "c74356610400040018000000b38dbf5a"},
+           Golden{5, 4, "c74356700500040036000000ec1c52ac", "c74356610500040018000000785d1967"},
        }) {
     const Hello hello{.lane = Network::Lane::kSnapshot,
                       .cluster = 1,
@@ -95,8 +93,8 @@ TEST(Hello, GoldenBytesOfEachFormat) {
     EXPECT_EQ(encode(answer), answer_bytes);
     EXPECT_EQ(parse_answer(preamble(answer_bytes), body(answer_bytes)), answer);
   }
-  EXPECT_EQ(Hello{}.format, 4);
-  EXPECT_EQ(Hello{}.format_oldest, 1);
+  EXPECT_EQ(Hello{}.format, 5);
+  EXPECT_EQ(Hello{}.format_oldest, 4);
 }
 
 TEST(Hello, GoldenBytesOfAProcessId) {
@@ -110,7 +108,8 @@ TEST(Hello, GoldenBytesOfAProcessId) {
 TEST(Hello, GoldenBytesOfAReverseConnection) {
   Hello hello = kHello;
   hello.kind = Hello::Kind::kReverse;
-  hello.offers_reverse = true;
+  hello.format = 4;
+  hello.format_oldest = 1;
   const Bytes bytes = encode(hello);
   EXPECT_EQ(as_text(preamble(bytes)), from_hex("c7435670040001002a000000b0ddb557"));
   EXPECT_EQ(as_text(body(bytes)), from_hex("0303010000000000010000000000000002000000000000000300000000000000"

@@ -130,10 +130,7 @@ void Inbound::read_hello() {
                         }));
 }
 
-Answer Inbound::own_answer() const {
-  return {
-      .cluster = core_.options.cluster_id, .member = core_.options.member_id, .format_oldest = core_.format_required};
-}
+Answer Inbound::own_answer() const { return {.cluster = core_.options.cluster_id, .member = core_.options.member_id}; }
 
 void Inbound::judge() {
   Answer answer = own_answer();
@@ -155,7 +152,6 @@ void Inbound::judge() {
     meters_ = &core_.meters.of(peer());
     parser_.emplace(lane(), core_.limits(lane()).frame_bytes_max);
     in_.resize(kReadBytes);
-    core_.roster.note_format(peer(), format());
     check_for_duplicate();
     door_.let_in(*this);
     return say(encode(answer), /*and_close=*/false);
@@ -175,9 +171,6 @@ Answer Inbound::judge(const Hello& hello) const {
     answer.text = std::move(why);
     return answer;
   };
-  if (hello.format < answer.format_oldest) {
-    return refuse(Verdict::kTooNew, format_too_old(hello.format, answer.format_oldest));
-  }
   if (hello.is_question()) return answer;
   if (hello.cluster != answer.cluster) {
     return refuse(Verdict::kWrongCluster, "the sender belongs to cluster " + hex_text(hello.cluster) +
@@ -230,7 +223,7 @@ void Inbound::describe_cluster() {
 void Inbound::say_cluster(Bytes description) {
   if (phase_ != Phase::kAsked) return;
   Answer answer = own_answer();
-  if (format() >= answer.format_oldest) answer.text = std::move(description);
+  answer.text = std::move(description);
   say(encode(answer), /*and_close=*/true);
 }
 
@@ -335,7 +328,7 @@ void Inbound::pass_to_link() {
 // --- The end
 
 void Inbound::tick(TimePoint now) {
-  if (admitted() && hello_.offers_reverse) request_reverse_if_needed(now);
+  if (admitted()) request_reverse_if_needed(now);
   const bool stranger = phase_ == Phase::kHello || phase_ == Phase::kAsked;
   const Milliseconds patience = stranger ? core_.options.hello_timeout
                                 : phase_ == Phase::kGoodbye

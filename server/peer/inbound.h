@@ -30,7 +30,6 @@ class Inbound : public std::enable_shared_from_this<Inbound>, private FrameParse
   uint64_t peer() const { return hello_.sender; }
   Network::Lane lane() const { return hello_.lane; }
   uint64_t folder() const { return hello_.folder_id; }
-  uint16_t format() const { return hello_.format; }
 
  private:
   using ErrorCode = boost::system::error_code;

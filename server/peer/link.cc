@@ -141,8 +141,6 @@ DialOptions Link::dial_options(Hello::Kind kind) const {
                     .addressee = peer_,
                     .urls = core_.options.own_urls,
                     .folder_id = core_.options.folder_id,
-                    .format_oldest = core_.format_required,
-                    .offers_reverse = true,
                     .process_id = core_.process_id};
   return {.url = url(), .hello = hello, .timeout = core_.timing.dial, .tls = core_.options.tls};
 }
@@ -167,16 +165,10 @@ bool Link::is_accepted(Result<Dialed>& result) {
     refused(answer);
     return false;
   }
-  if (answer.format < core_.format_required) {  // raised during the handshake
-    failed({Code::kUnimplemented, format_too_old(answer.format, core_.format_required)});
-    return false;
-  }
   return true;
 }
 
 void Link::start_wire(Dialed dialed) {
-  format_ = dialed.answer.format;
-  core_.roster.note_format(peer_, format_);
   up_since_ = core_.timing.now();
   wire_ = std::make_shared<Wire>(core_.timing, std::move(dialed.stream), lane_, static_cast<Wire::Owner&>(*this));
   wire_->start();
@@ -262,10 +254,6 @@ void Link::break_off(const std::string& why) {
   if (state_ != State::kUp) return;
   wire_->close();
   on_broken(why, /*silent=*/false);
-}
-
-void Link::check_format() {
-  if (format_ < core_.format_required) break_off(format_too_old(format_, core_.format_required));
 }
 
 void Link::close() {

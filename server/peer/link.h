@@ -37,7 +37,6 @@ class Link : public std::enable_shared_from_this<Link>, private Wire::Owner {
   void tick(TimePoint now);
   void forgive(TimePoint now);
   void break_off(const std::string& why);  // if connected; dials anew
-  void check_format();                     // closes a connection whose format is older than required
   void close();                            // for good
 
  private:
@@ -77,8 +76,7 @@ class Link : public std::enable_shared_from_this<Link>, private Wire::Owner {
   std::vector<std::string> told_;
   std::vector<std::string> urls_;  // usable ones of both
   size_t next_url_ = 0;
-  int failures_ = 0;     // in a row: the exponent of the back-off
-  uint16_t format_ = 0;  // of the peer on the current connection
+  int failures_ = 0;  // in a row: the exponent of the back-off
   TimePoint up_since_;
   TimePoint unknown_since_;  // refused as an unknown sender since; 0: not
   boost::asio::steady_timer timer_;

@@ -67,12 +67,9 @@ void Link::refused(const Answer& answer) {
       if (!std::exchange(core_.told_other_folder, true)) core_.receiver->on_other_folder();
       return;
     case Verdict::kTooNew:
-      if (!log_due("version")) return;
-      return log_error("a peer's version is too old for this member; upgrade the peer",
-                       {{"peer", peer}, {"url", url()}, {"its_words", answer.text.substr(0, kRefusalTextBytesMax)}});
     case Verdict::kNotUnderstood:
       if (!log_due("words")) return;
-      return log_error("a peer does not understand this member; check the versions of both",
+      return log_error("a peer does not accept this member's protocol; check the versions of both",
                        {{"peer", peer}, {"url", url()}, {"its_words", answer.text.substr(0, kRefusalTextBytesMax)}});
   }
 }

@@ -143,20 +143,5 @@ TEST(Reverse, APeerWithATlsUrlGetsNoPlaintext) {
   EXPECT_TRUE(opener.closed());
 }
 
-// Releases 0.1.0 and 0.2.0 close a connection on which an unknown frame type arrives.
-TEST(Reverse, IsRequestedOnlyFromPeersThatOfferIt) {
-  Node a(1);
-  a.know({{.id = 2}, {.id = 3}});
-  Stranger old(a.url());
-  old.say(encode(Hello{.cluster = kCluster, .sender = 2, .addressee = 1}));
-  ASSERT_TRUE(old.answer());
-  Stranger current(a.url());
-  current.say(encode(Hello{.cluster = kCluster, .sender = 3, .addressee = 1, .offers_reverse = true}));
-  ASSERT_TRUE(current.answer());
-  EXPECT_EQ(current.hear(kFrameHeaderBytes).substr(0, 8), Bytes("\10\0\0\0\3\0\0\0", 8));
-  old.finish();
-  EXPECT_TRUE(old.closed());
-}
-
 }  // namespace
 }  // namespace peer

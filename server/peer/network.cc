@@ -116,19 +116,6 @@ class TcpNetwork final : public Network {
     return link != nullptr && link->push(std::move(frame));
   }
 
-  uint16_t peer_format(uint64_t peer) const override { return core_.roster.format_of(peer); }
-
-  void require_format(uint16_t format) override {
-    CHECK(format <= kFormat, format);
-    MutexLock lock(mutex_);
-    if (format <= core_.format_required) return;
-    core_.format_required = format;
-    asio::post(core_.io, [this] {
-      for (const auto& link : lanes()) link->check_format();
-      door_.expel();
-    });
-  }
-
  private:
   using Lanes = std::array<std::shared_ptr<Link>, kLanes>;
 

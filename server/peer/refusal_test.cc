@@ -45,6 +45,7 @@ TEST(Refusal, TellsEachItsReason) {
 TEST(Refusal, NewerFormatIsToldSo) {
   Node a(1);
   Bytes bytes = encode(Hello{.cluster = kCluster, .sender = 2, .addressee = 1});
+  bytes[4] = static_cast<char>(kFormat + 2);
   bytes[6] = static_cast<char>(kFormat + 1);  // the oldest reader that can cope
   const uint32_t crc = crc32c(as_bytes(bytes).subspan(kPreambleBytes), crc32c(as_bytes(bytes).first(12)));
   std::memcpy(bytes.data() + 12, &crc, sizeof(crc));
@@ -53,45 +54,22 @@ TEST(Refusal, NewerFormatIsToldSo) {
   const auto answer = stranger.answer();
   ASSERT_TRUE(answer);
   EXPECT_EQ(answer->verdict, Verdict::kTooNew);
-  EXPECT_THAT(answer->text, HasSubstr("needs a reader of format 5"));
+  EXPECT_THAT(answer->text, HasSubstr("peer format 5 is too old for the member with format 7"));
 }
 
-TEST(Refusal, PeerFormatIsKnownWithoutTraffic) {
+TEST(Refusal, OnlyThePreviousReleaseIsAccepted) {
   Node a(1);
-  Node b(2);
-  EXPECT_EQ(a.network().peer_format(2), 0);
-  a.know({b.as_peer()});
-  b.know({a.as_peer()});
-  EXPECT_TRUE(eventually([&] { return a.network().peer_format(2) == 4 && b.network().peer_format(1) == 4; }));
-  b.restart();
-  EXPECT_EQ(b.network().peer_format(1), 0);
-  b.know({a.as_peer()});
-  EXPECT_TRUE(eventually([&] { return b.network().peer_format(1) == 4; }));
-}
-
-TEST(Refusal, RequiredFormatClosesAndRefusesOlderPeers) {
-  Node a(1);
-  Node b(3);
-  a.know({{.id = 2}, b.as_peer()});
-  b.know({a.as_peer()});
-  const Hello old{.cluster = kCluster, .sender = 2, .addressee = 1, .format = 1};
-  Stranger connected(a.url());
-  connected.say(encode(old));
-  ASSERT_EQ(connected.answer(), (Answer{.cluster = kCluster, .member = 1}));
-  EXPECT_EQ(a.network().peer_format(2), 1);
-
-  a.network().require_format(2);
-  a.network().require_format(1);  // ignored
-  EXPECT_TRUE(connected.closed());
-  for (const Hello& hello : {old, Hello{.kind = Hello::Kind::kAsk, .format = 1}}) {
+  a.know({{.id = 2}});
+  Hello hello{.cluster = kCluster, .sender = 2, .addressee = 1, .format = 4, .format_oldest = 1};
+  EXPECT_EQ(told(a, hello), (Answer{.cluster = kCluster, .member = 1}));
+  hello.format = 2;
+  for (const Hello::Kind kind : {Hello::Kind::kLane, Hello::Kind::kAsk}) {
+    hello.kind = kind;
     const auto answer = told(a, hello);
     ASSERT_TRUE(answer);
     EXPECT_EQ(answer->verdict, Verdict::kTooNew);
-    EXPECT_EQ(answer->format_oldest, 2);
-    EXPECT_THAT(answer->text, HasSubstr("requires format 2; upgrade the peer"));
+    EXPECT_THAT(answer->text, HasSubstr("peer format 2 is too old for the member with format 5. A rolling upgrade"));
   }
-  EXPECT_TRUE(a.deliver(3, Lane::kControl, "x"));
-  EXPECT_TRUE(b.deliver(1, Lane::kControl, "x"));
 }
 
 TEST(Refusal, UnknownSenderIsLetInOnceItIsKnown) {

@@ -184,7 +184,6 @@ TEST(EarlyElection, AMemberWithAStalledDiskDoesNotDelayTheOthers) {
   EXPECT_EQ(cluster.leader(), 3U);
 }
 
-// Like a member of release 0.1.0.
 TEST(EarlyElection, ASurvivorThatNoticesNothingTakesPartAfterTheTimeout) {
   for (const uint64_t noticing : {2, 3}) {
     LedCluster cluster(3);

@@ -84,9 +84,9 @@ if(GO)
   set(exclusion ${Python3_EXECUTABLE} ${here}/exclusion_test.py)
   client_test(exclusion client_go COMMAND ${exclusion} $<TARGET_FILE:conclave> $<TARGET_FILE:holder> ${there}/go/clients ${there}/go/etcdctl)
 
-  conclave_released_versions(versions)
+  conclave_previous_release(version)
   conclave_long_test(long_released_exclusion env PYTHONPATH=${here}/../cluster ${Python3_EXECUTABLE} ${here}/released_exclusion_test.py
-    $<TARGET_FILE:conclave> $<TARGET_FILE:holder> ${there}/go/clients ${versions})
+    $<TARGET_FILE:conclave> $<TARGET_FILE:holder> ${there}/go/clients ${version})
   set_tests_properties(long_released_exclusion PROPERTIES FIXTURES_REQUIRED client_go)
 else()
   conclave_skip_tests("Go is not installed" client_go client_go_secure client_benchmark client_exclusion client_etcdctl_go
@@ -97,9 +97,9 @@ add_executable(sharer sharer.cc)
 target_link_libraries(sharer PRIVATE conclave_options conclave::sdk)
 conclave_compile_quickly(sharer)
 set_target_properties(sharer PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-conclave_released_versions(versions)
+conclave_previous_release(version)
 conclave_long_test(long_released_sharing env PYTHONPATH=${here}/../cluster ${Python3_EXECUTABLE} ${here}/released_sharing_test.py
-  $<TARGET_FILE:conclave> $<TARGET_FILE:sharer> ${versions})
+  $<TARGET_FILE:conclave> $<TARGET_FILE:sharer> ${version})
 
 set(number 0)
 foreach(program ${etcdctls})

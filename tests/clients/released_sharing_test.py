@@ -9,13 +9,13 @@ import tempfile
 from pathlib import Path
 
 from cluster import eventually
+from member_states import metric
 from released_sdk import compile_program
 from server import Server
 
 HERE = Path(__file__).resolve().parent
 ROUNDS_MIN = 200  # per client
 SECONDS = 300
-WITHOUT_IDENTITY = {"0.1.0", "0.2.0", "0.3.0"}  # these SDKs do not number their writes
 
 
 def share(server, programs, work):
@@ -45,8 +45,8 @@ def main(server_program, sharer, *versions):
             compile_program(Path(build.strip()), HERE / "sharer.cc", programs[version])
         with Server(server_program) as server:
             lines = share(server, programs, Path(work))
-            identities = server.post("/v3/once/status", {})[1].get("clients")
-            assert identities == str(len(programs.keys() - WITHOUT_IDENTITY)), f"{identities} clients have an identity"
+            identities = metric(server, "conclave_once_clients")
+            assert identities == len(programs), f"{identities} clients have an identity"
 
     sums, pushed, popped = ([value for _, kind, value in lines if kind == wanted] for wanted in ("sum", "pushed", "popped"))
     assert sorted(map(int, sums)) == list(range(1, len(sums) + 1)), "an addition was lost or applied twice"

@@ -106,11 +106,9 @@ add_dependencies(threads_tests conclave history_check)
 process_test(rolling_restart upgrade EXCLUSIVE --restart ${server} 1)
 set_property(TEST process_amplification process_amplification_property process_front_end process_graceful_stop
              process_leaking_neighbor_load process_rolling_restart process_unread_responses APPEND PROPERTY LABELS stress)
-conclave_released_versions(versions)
-foreach(version ${versions})
-  conclave_long_test(long_upgrade_${version} env HISTORY_CHECK=$<TARGET_FILE:history_check>
-    sh -ec [[old=$("$0/scripts/build-release" "$1" conclave) && python3 "$0/tests/cluster/upgrade_test.py" "$old/bin/conclave" "$2"]]
-    ${PROJECT_SOURCE_DIR} ${version} ${server})
-endforeach()
+conclave_previous_release(version)
+conclave_long_test(long_upgrade env HISTORY_CHECK=$<TARGET_FILE:history_check>
+  sh -ec [[old=$("$0/scripts/build-release" "$1" conclave) && python3 "$0/tests/cluster/upgrade_test.py" "$old/bin/conclave" "$2"]]
+  ${PROJECT_SOURCE_DIR} ${version} ${server})
 conclave_long_test(long_compose ${python} ${here}/compose_test.py)
 set_tests_properties(long_compose PROPERTIES SKIP_RETURN_CODE 77)

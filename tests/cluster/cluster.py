@@ -75,7 +75,7 @@ class Member(Server):
     def await_snapshot(self, since=0):
         """Waits until the log, after its first `since` characters, reports an installed snapshot."""
         self.await_log("a store was built from a snapshot", since)
-        self.await_log("snapshot installed|the state of a snapshot is put in place", since)  # the second: release 0.1.0
+        self.await_log("snapshot installed", since)
 
     def alive(self):
         return self.process is not None and self.process.poll() is None

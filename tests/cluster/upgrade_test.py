@@ -6,24 +6,19 @@
 
 One member goes to NEW, back to OLD, and in the end to NEW, stopped in order and by SIGKILL in turns. Three members go
 to NEW one at a time, and back one at a time; each time one of them misses more than the log keeps, so that it gets a
-snapshot from the other build. If OLD lacks authentication, three members are also upgraded and then enable it.
-If OLD lacks exactly-once writes, they stay disabled through all of this, and a further upgrade ends by enabling them.
+snapshot from the other build.
 
 Shows: nothing acknowledged is lost, revisions never go back, leases stay, all members are equal in the end, and the
 history of all clients is what a single correct store could have answered (tests/history).
 """
-import contextlib, filecmp, http.client, os, random, signal, subprocess, sys, time
-from pathlib import Path
+import filecmp, os, random, signal, sys, time
 
-from accounts import FAST_HASHES, act_as, add_user, call, enable_auth, prefix
 from cluster import Cluster, eventually, spread
 from cluster_kill_test import read_back
-from file_state import file_state
 from history import History, checker_of
 from leases import grant
 from load import Load
-from server import Server, b64
-from services_test import save
+from server import b64
 
 FLAGS = ["--snapshot-count", "200"]
 LARGE = "x" * 400_000
@@ -193,173 +188,6 @@ def three_members(old, new, rounds, choose, checker):
     print(f"three members: {upgrade.summary()}: ok", flush=True)
 
 
-def has_auth(program):
-    with Server(program) as server:
-        return server.post("/v3/auth/role/add", {"name": "probe"})[0] == 200
-
-
-def refuse_auth_changes(member):
-    for path, body in (("user/add", {"name": "early", "password": "early"}), ("role/add", {"name": "early"})):
-        def settled():
-            answer = member.post(f"/v3/auth/{path}", body, timeout=20)[1]
-            return answer if answer.get("code") != 14 else None  # 14: no leader right now
-        answer = eventually(settled, 30, f"{member.name} responds to {path}")
-        assert answer.get("code") == 9 and "upgrade" in answer["message"], f"{member.name}: {path}: {answer}"
-
-
-def refuse_old_build(member, old, needed="format 2"):
-    """The old build exits without ever serving a key."""
-    flags, member.program, member.flags = member.flags, old, FLAGS
-    size = len(member.log()) if member.lives else 0
-    member.start(wait=False)
-    end = time.monotonic() + 30
-    while member.alive():
-        assert time.monotonic() < end, f"the old build keeps running:\n{member.log()[size:][-1500:]}"
-        with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
-            answer = member.post("/v3/kv/range", {"key": b64("leased"), "serializable": True}, timeout=1)[1]
-            assert "kvs" not in answer, f"the old build serves keys although it lacks {needed}"
-        time.sleep(0.02)
-    assert member.process.returncode > 0 and needed in member.log()[size:], member.fate()
-    member.flags = flags
-
-
-def upgrade_and_enable_auth(old, new, choose, checker):
-    with Upgrade(old, 3, choose, checker) as upgrade:
-        cluster, upgraded = upgrade.cluster, []
-        for member in [cluster.leader(), *cluster.followers()]:
-            for other in upgraded:
-                refuse_auth_changes(other)
-            member.flags += FAST_HASHES
-            upgrade.change(member, new, signal.SIGTERM)
-            upgraded.append(member)
-        eventually(lambda: call(member, "auth/role/add", name="first"), 20, "auth changes after the upgrade")
-        add_user(member, "app", read=prefix("leased"))
-        upgrade.load.wait_for_writes(20, 20)
-        upgrade.finish_load()
-
-        enable_auth(*cluster)
-        for member in cluster:
-            member.headers.clear()
-            assert member.post("/v3/kv/range", {"key": b64("leased")})[1].get("code") == 3
-            act_as("app", member)
-            assert member.read("leased")["kvs"][0]["lease"] == upgrade.lease
-        act_as("root", *cluster)
-
-        member, other = cluster.followers()
-        upgrade.stop(member, signal.SIGTERM)
-        refuse_old_build(member, old)
-        member.program = new
-        member.start()
-        act_as("root", member)
-        cluster.same_everywhere()
-
-        joining = cluster.make("", "existing")
-        eventually(lambda: call(other, "cluster/member/add", peerURLs=[joining.peer_url], isLearner=True), 20, "an add")
-        joining.initial = cluster.initial()
-        refuse_old_build(joining, old)
-        cluster.forget(joining)
-        other.put("still", "writable")
-        cluster.same_everywhere()
-    print(f"upgrade, then authentication: {upgrade.summary()}: ok", flush=True)
-
-
-def has_exactly_once(program):
-    with Server(program) as server, contextlib.closing(server.connect()) as connection:
-        connection.request("POST", "/v3/once/status", "{}")
-        return connection.getresponse().status == 200
-
-
-def once_status(member):
-    return eventually(lambda: call(member, "once/status"), 20, f"{member.name} returns the status")
-
-
-def refuse_exactly_once(member, *old_members):
-    """Nothing may be registered, and nothing enabled while one of `old_members` runs an earlier release."""
-    status = once_status(member)
-    assert "enabled" not in status, f"{member.name}: {status}"
-    code, response = member.post("/v3/once/register", {}, timeout=20)
-    assert code == 400 and "exactly-once writes are not enabled" in response["message"], f"{member.name}: {response}"
-    if not old_members:
-        eventually(lambda: "obstacle" not in once_status(member), 20, f"{member.name} knows that all are upgraded")
-        return
-    obstacles = tuple(f"({other.name}) runs a release without exactly-once writes; upgrade it" for other in old_members)
-    eventually(lambda: once_status(member).get("obstacle", "").endswith(obstacles), 20, f"{member.name} names a member")
-    response = member.post("/v3/once/enable", {}, timeout=20)[1]
-    assert response.get("code") == 9 and response["message"].endswith(obstacles), f"{member.name}: {response}"
-
-
-def restore_with(program, member, name):
-    """Saves a snapshot of the member, and returns the process that tried to restore it."""
-    backup = os.path.join(member.folder, f"{name}.snap")
-    save(member, backup)
-    return subprocess.run([program, "snapshot", "restore", backup, "--data-dir", os.path.join(member.folder, name)],
-                          capture_output=True, text=True, check=False)
-
-
-def upgrade_and_enable_exactly_once(old, new, choose, checker):
-    with Upgrade(old, 3, choose, checker) as upgrade:
-        cluster = upgrade.cluster
-        for program in (new, old, new):
-            for member in cluster:
-                upgrade.change(member, program, signal.SIGTERM)
-                old_members = [other for other in cluster if other.program == old]
-                for other in cluster:
-                    if other.program == new:
-                        refuse_exactly_once(other, *old_members)
-        member, other = cluster.followers()
-        restored = restore_with(old, member, "before")
-        assert restored.returncode == 0, restored.stderr
-
-        call(member, "once/enable")
-        write = {"identity": {"client": call(other, "once/register")["client"], "sequence": 1, "floor": 1},
-                 "request_put": {"key": b64("once")}}
-        upgrade.load.wait_for_writes(20, 20)
-        upgrade.finish_load()
-        applied = call(other, "once/write", **write)["response_put"]
-        cluster.same_everywhere()
-        restored = restore_with(old, member, "after")
-        assert restored.returncode > 0 and "format 4" in restored.stderr, restored.stderr
-
-        for sig in (signal.SIGTERM, signal.SIGKILL):
-            upgrade.stop(member, sig)
-            files = file_state(Path(member.data))
-            refuse_old_build(member, old, "format 4")
-            assert file_state(Path(member.data)) == files, "the old build changed the data directory"
-            member.program = new
-            member.start()
-            repeat = eventually(lambda: call(member, "once/write", **write), 20, "a repeat")
-            assert repeat["repeated"] and repeat["response_put"] == applied, repeat
-
-        joining = cluster.make("", "existing")
-        eventually(lambda: call(other, "cluster/member/add", peerURLs=[joining.peer_url], isLearner=True), 20, "an add")
-        joining.initial = cluster.initial()
-        refuse_old_build(joining, old, "format 4")
-        cluster.forget(joining)
-        other.put("still", "writable")
-        cluster.same_everywhere()
-    print(f"upgrade, then exactly-once writes: {upgrade.summary()}: ok", flush=True)
-
-
-def mixed_bootstrap(old, new):
-    """A new cluster with one old member stays able to roll back, also after that member is upgraded."""
-    cluster = Cluster(new, 3, flags=FLAGS)
-    *upgraded, last = cluster
-    last.program = old
-    with cluster:
-        for member in upgraded:
-            refuse_exactly_once(member, last)
-        for member, program in ((last, new), *((member, old) for member in cluster)):
-            assert member.kill(signal.SIGTERM) == 0, member.fate()
-            member.program = program
-            member.start()
-            eventually(lambda member=member: member.put("program", member.name), 20, f"{member.name} serves writes")
-            if program == new:
-                for other in cluster:
-                    refuse_exactly_once(other)
-        cluster.same_everywhere()
-    print("bootstrap with an old member, upgrade and rollback: ok", flush=True)
-
-
 def main():
     if not 3 <= len(sys.argv) <= 5:
         sys.exit(__doc__)
@@ -379,11 +207,6 @@ def main():
     choose, checker = random.Random(seed), checker_of(new)
     one_member(old, new, rounds, choose, checker)
     three_members(old, new, rounds, choose, checker)
-    if not has_auth(old):
-        upgrade_and_enable_auth(old, new, choose, checker)
-    if not has_exactly_once(old):
-        upgrade_and_enable_exactly_once(old, new, choose, checker)
-        mixed_bootstrap(old, new)
 
 
 if __name__ == "__main__":

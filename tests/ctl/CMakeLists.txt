@@ -32,17 +32,12 @@ endforeach()
 
 add_dependencies(memory_tests conclave conclavectl secret_service stuck_disk)
 
-conclave_released_versions(versions)
-foreach(version ${versions})
-  conclave_long_test(long_released_reloader_${version} env ${environment}
-    sh -ec [[old=$("$0/scripts/build-release" "$1" config_reload) && python3 "$0/tests/ctl/released_reloader.py" "$old/bin/config_reload" "$1"]]
-    ${PROJECT_SOURCE_DIR} ${version})
-  conclave_long_test(long_released_discovery_${version} env ${environment}
-    sh -ec [[old=$("$0/scripts/build-release" "$1" conclave_sdk) && python3 "$0/tests/ctl/released_discovery.py" "$old"]]
-    ${PROJECT_SOURCE_DIR} ${version})
-endforeach()
+conclave_previous_release(version)
+conclave_long_test(long_released_reloader env ${environment}
+  sh -ec [[old=$("$0/scripts/build-release" "$1" config_reload) && python3 "$0/tests/ctl/released_reloader.py" "$old/bin/config_reload"]]
+  ${PROJECT_SOURCE_DIR} ${version})
+conclave_long_test(long_released_discovery env ${environment}
+  sh -ec [[old=$("$0/scripts/build-release" "$1" conclave_sdk) && python3 "$0/tests/ctl/released_discovery.py" "$old"]]
+  ${PROJECT_SOURCE_DIR} ${version})
 add_library(released_discovery OBJECT EXCLUDE_FROM_ALL released_discovery.cc)  # gives clang-tidy a compile command
 target_link_libraries(released_discovery PRIVATE conclave::sdk)
-conclave_long_test(long_released_publisher env ${environment}
-  sh -ec [[old=$("$0/scripts/build-release" 0.2.0 conclave conclavectl) && python3 "$0/tests/ctl/released_publisher.py" "$old/bin"]]
-  ${PROJECT_SOURCE_DIR})

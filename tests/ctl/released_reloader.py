@@ -1,7 +1,4 @@
-"""released_reloader.py CONFIG_RELOAD VERSION: the sample of a released version follows config releases.
-
-That of 0.1.0 has no adoption and must never see a canary. Later ones must run it.
-"""
+"""released_reloader.py CONFIG_RELOAD: the sample of the previous release follows config releases."""
 import re
 import sys
 import time
@@ -20,7 +17,6 @@ class ReleasedReloader(ClusterTest):
         self.ctl("config", "publish", PREFIX, "--set", f"workers={workers}", "--set", "banks=north", "-m", "test", *options)
 
     def test_follows_releases(self) -> None:
-        adopts = sys.argv[2] != "0.1.0"
         self.publish(1)
         sample = Ctl(program=sys.argv[1], env={"CONCLAVE_ENDPOINTS": ",".join(map(url, self.members))}).start(self)
         assert sample.stdout
@@ -42,9 +38,7 @@ class ReleasedReloader(ClusterTest):
         self.ctl("compaction", before_promotion)
         self.ctl("config", "rollback", PREFIX, 1)
         seen = read_until(output, b"changed: 1 workers", seen)
-        self.assertEqual(b" ".join(re.findall(rb"(\d+) workers", seen)), b"1 2 3 2 4 1" if adopts else b"1 2 4 1")
-        if not adopts:
-            self.assertGreater(int(re.findall(rb"revision (\d+)", seen)[2]), int(before_promotion))
+        self.assertEqual(b" ".join(re.findall(rb"(\d+) workers", seen)), b"1 2 3 2 4 1")
 
 
 if __name__ == "__main__":

@@ -56,7 +56,6 @@ def check(program, golden, kind, root):
                        check=True)
     with running(members, "auth" in expected):
         for member in members:
-            assert_equal(member.call("once/status").get("enabled", False), "repeats" in expected or kind == "snapshot")
             check_repeats(member, expected, restored=kind == "snapshot")
             assert_equal(member.content(), expected["content"])
             if "auth" in expected:
@@ -67,7 +66,9 @@ def check(program, golden, kind, root):
                 member.log_in()
             if kind != "snapshot":  # a restore creates a new cluster
                 assert_equal(member.membership(), expected["membership"])
-        members[0].call("kv/put", key=b64("upgraded"), value=b64("yes"), lease=3)
+        write = {"identity": {"client": members[-1].call("once/register")["client"], "sequence": 1, "floor": 1},
+                 "request_put": {"key": b64("upgraded"), "value": b64("yes"), "lease": 3}}
+        assert_equal([members[0].call("once/write", **write).get("repeated") for _ in range(2)], [None, True])
         written = members[0].content()
         assert_equal(written["events"][:-1], expected["content"]["events"])
         if "auth" not in expected:  # migrates the store to format 2

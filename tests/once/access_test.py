@@ -7,6 +7,7 @@ from pathlib import Path
 
 from accounts import act_as, add_user, call, password, prefix
 from harness import DENIED, UNKNOWN_CLIENT, secured_server
+from member_states import metric
 from once_client import OnceClient, as_repeat, put, version
 
 
@@ -45,7 +46,7 @@ class OverJson(unittest.TestCase):
     def test_the_id_ends_with_its_user(self):
         act_as("root", self.server)
         call(self.server, "auth/user/delete", name="owner")
-        self.assertNotIn("clients", call(self.server, "once/status"))
+        self.assertEqual(metric(self.server, "conclave_once_clients"), 0)
         call(self.server, "auth/user/add", name="owner", password=password("owner"))
         call(self.server, "auth/user/grant", user="owner", role="owner")
         act_as("owner", self.server)

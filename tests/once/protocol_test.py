@@ -58,7 +58,7 @@ class OverJson(unittest.TestCase):
             self.assertNotIn("repeated", sender.write(number, put("k")))
         self.assertEqual(version(self.server, "k"), 3)
         self.assertEqual(portable(client.send("status", {})), {**header(4), "enabled": True, "clients": "2"})
-        self.assertEqual([states.metric(self.server, f"conclave_once_{name}") for name in ("enabled", "clients")], [1, 2])
+        self.assertEqual(states.metric(self.server, "conclave_once_clients"), 2)
 
     def test_an_abandoned_write_is_never_applied(self):
         client = self.start()

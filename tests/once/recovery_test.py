@@ -8,6 +8,7 @@ import unittest
 from accounts import call
 from cluster import Cluster, eventually
 from harness import PROGRAM, SECONDS, UNKNOWN_CLIENT
+from member_states import metric
 from once_client import BARRED, OnceClient, as_repeat, delete, put, version
 from services_test import save
 
@@ -46,7 +47,7 @@ class Recovery(unittest.TestCase):
         self.assertEqual([self.client.outcome(1, APPLIED), self.client.outcome(100, put("applied")),
                           self.client.abandon_outcome(1)], [UNKNOWN_CLIENT] * 3)
         self.assertEqual([version(member, key) for key in ("applied", "large")], [2, 0])
-        self.assertNotIn("clients", call(member, "once/status"))
+        self.assertEqual(metric(member, "conclave_once_clients"), 0)
 
     def assert_same_state(self):
         """A restore validates each member's rows, including the client table, against its content hash."""

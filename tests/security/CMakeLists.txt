@@ -18,6 +18,3 @@ foreach(users 1 1000)
   conclave_long_test(long_login_storm_${users} env PYTHONPATH=${tests}/cluster ${Python3_EXECUTABLE}
     ${CMAKE_CURRENT_SOURCE_DIR}/login_storm_test.py $<TARGET_FILE:conclave> $<TARGET_FILE:login_crowd> 1000 ${users})
 endforeach()
-conclave_long_test(long_mixed_tokens env PYTHONPATH=${tests}/cluster
-  sh -ec [[old=$("$0/scripts/build-release" 0.2.0 conclave) && python3 "$1" "$old/bin/conclave" "$2"]]
-  ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/mixed_tokens_test.py $<TARGET_FILE:conclave>)

@@ -144,8 +144,6 @@ ROWS = [
     once("lease_grant", Rule.USER, lambda _: {"TTL": 3600}),
     once("lease_revoke", Rule.KEYS, lambda w: {"ID": w.lease(INSIDE, OUTSIDE)}),
     Row("conclavepb.Once/Abandon", "once/abandon", Rule.USER, lambda _: NO_CLIENT, allowed=UNKNOWN_CLIENT),
-    Row("conclavepb.Once/Status", "once/status", Rule.USER),
-    Row("conclavepb.Once/Enable", "once/enable", Rule.ROOT),
     Row("conclavepb.Clients/List", "clients/list", Rule.ROOT),
 
     Row("v3lockpb.Lock/Lock", "lock/lock", Rule.KEYS, lambda w: {"name": NAME, "lease": w.lease()}),

@@ -7,6 +7,7 @@ from accounts import FAST_HASHES, act_as, add_user, call, enable_auth, log_in, s
 from grpc_runner import METHODS
 from harness import BAD_TOKEN, DENIED, NO_USER, OK, PROGRAM, PROTOCOLS, Client, secured_server
 from matrix_rows import ALL, PART, ROWS, Rule, World
+from member_states import metric
 from server import Server
 
 EVERYTHING = span("\0", "\0")
@@ -26,9 +27,8 @@ CALLERS = {
 def state(server):
     """Everything that a request can change."""
     found = {path: call(server, path) for path in
-             ("auth/status", "cluster/member/list", "lease/leases", "maintenance/alarm", "maintenance/hashkv",
-              "once/status")}
-    return {**found, "keys": call(server, "kv/range", **EVERYTHING)}
+             ("auth/status", "cluster/member/list", "lease/leases", "maintenance/alarm", "maintenance/hashkv")}
+    return {**found, "clients": metric(server, "conclave_once_clients"), "keys": call(server, "kv/range", **EVERYTHING)}
 
 
 def clean_up(server):

@@ -50,6 +50,7 @@ class Machine {
   uint64_t snapshots_installed() const { return snapshots_installed_; }
 
   member::Member& member() { return *member_; }
+  const metrics::Registry& registry() const { return *metrics_; }
   bool is_open() const { return member_ != nullptr; }
   const std::optional<Error>& failure() const { return failure_; }
 

@@ -10,7 +10,7 @@ namespace sim {
 class SimulatedNetwork::EndpointOf final : public Endpoint {
  public:
   EndpointOf(SimulatedNetwork& network, uint64_t number, Node node, std::vector<std::string> urls)
-      : network_(network), number_(number), node_(node), urls_(std::move(urls)), format_(network.format_of(node)) {
+      : network_(network), number_(number), node_(node), urls_(std::move(urls)) {
     network_.endpoints_[number_] = this;
   }
   ~EndpointOf() override {
@@ -27,7 +27,6 @@ class SimulatedNetwork::EndpointOf final : public Endpoint {
       return fail(Code::kUnavailable, urls_.front() + ": the address is in use");
     }
     receiver_ = &receiver;
-    greet_peers();
     return {};
   }
   void stop() override {
@@ -43,7 +42,6 @@ class SimulatedNetwork::EndpointOf final : public Endpoint {
     std::erase_if(introduced_,
                   [this](const auto& one) { return removed_.contains(one.first) || peers_.contains(one.first); });
     peers_.insert(introduced_.begin(), introduced_.end());
-    greet_peers();
   }
   bool send(uint64_t to, Lane lane, Bytes frame) override {
     CHECK(frame.size() <= kFrameBytesMax, frame.size());
@@ -51,35 +49,11 @@ class SimulatedNetwork::EndpointOf final : public Endpoint {
     if (receiver_ == nullptr || peer == peers_.end()) return false;
     return network_.send(*this, peer->second, lane, std::move(frame));
   }
-  uint16_t peer_format(uint64_t peer) const override {
-    greet_peers();  // a partition may have healed since the last attempt
-    return peer_formats_.contains(peer) ? peer_formats_.at(peer) : 0;
-  }
-  void require_format(uint16_t format) override { format_required_ = std::max(format_required_, format); }
-
-  bool is_compatible(const EndpointOf& other) const {
-    return format_ >= other.format_required_ && other.format_ >= format_required_;
-  }
-  void exchange_formats(const EndpointOf& other) const {
-    peer_formats_[other.id_] = other.format_;
-    other.peer_formats_[id_] = format_;
-  }
-  // Handshakes take no time and cause no events.
-  void greet_peers() const {
-    if (receiver_ == nullptr) return;
-    for (const auto& [id, peer] : peers_) {
-      const EndpointOf* other = network_.reachable_at(node_, peer.urls);
-      if (other != nullptr && other->id_ == id && is_compatible(*other)) exchange_formats(*other);
-    }
-  }
 
   SimulatedNetwork& network_;
   const uint64_t number_;
   const Node node_;
   const std::vector<std::string> urls_;
-  const uint16_t format_;
-  uint16_t format_required_ = 1;
-  mutable std::map<uint64_t, uint16_t> peer_formats_;
   uint64_t id_ = 0;
   uint64_t folder_ = 0;
   bool powered_ = true;
@@ -124,9 +98,8 @@ Result<Bytes> SimulatedNetwork::ask_local_view(Node from, const std::vector<std:
 
 SimulatedNetwork::EndpointOf* SimulatedNetwork::reachable_at(Node from, const std::vector<std::string>& urls) {
   EndpointOf* other = listening_at(urls);
-  const bool answers = other != nullptr && format_of(from) >= other->format_required_ &&
-                       !paused_.contains(other->node_) && !is_cut(from, other->node_, Lane::kControl) &&
-                       !is_cut(other->node_, from, Lane::kControl);
+  const bool answers = other != nullptr && !paused_.contains(other->node_) &&
+                       !is_cut(from, other->node_, Lane::kControl) && !is_cut(other->node_, from, Lane::kControl);
   return answers ? other : nullptr;
 }
 
@@ -237,8 +210,7 @@ void SimulatedNetwork::tell_unreachable(EndpointOf& endpoint, uint64_t peer, Tim
 
 bool SimulatedNetwork::send(EndpointOf& from, const Network::Peer& to, Lane lane, Bytes frame) {
   EndpointOf* target = listening_at(to.urls);
-  if (target == nullptr || !from.is_compatible(*target) ||
-      clock_.monotonic() < last_reset(from.node_, target->node_).reconnected_at) {  // refused
+  if (target == nullptr || clock_.monotonic() < last_reset(from.node_, target->node_).reconnected_at) {  // refused
     ++stats_.refused;
     tell_unreachable(from, to.id, std::chrono::milliseconds(1));
     return false;
@@ -352,8 +324,7 @@ void SimulatedNetwork::deliver(const Event& event) {
     }
     return;
   }
-  const uint16_t format = sender != nullptr ? sender->format_ : format_of(event.from);
-  if (endpoint->id_ != event.to_id || format < endpoint->format_required_) {  // another member, or an old sender
+  if (endpoint->id_ != event.to_id) {  // another member
     ++stats_.refused;
     note(event, 4);
     if (sender != nullptr) tell_unreachable(*sender, event.to_id, kUnreachableAfter);
@@ -378,7 +349,6 @@ void SimulatedNetwork::deliver(const Event& event) {
     endpoint->introduced_[event.from_id] = {event.from_id, sender->urls_};
     endpoint->peers_.insert(*endpoint->introduced_.find(event.from_id));
   }
-  if (sender != nullptr) endpoint->exchange_formats(*sender);
   ++stats_.delivered;
   note(event, 5);
   endpoint->receiver_->on_frame(event.from_id, event.lane, *event.frame);

@@ -74,9 +74,6 @@ class SimulatedNetwork {
     views_.erase(from);
   }
 
-  // The peer format of the machine's endpoints that are opened from now on. The default is the current format.
-  void set_format(Node node, uint16_t format) { formats_[node] = format; }
-
   // Of all that is sent from now on; it does not wait for what is still under way.
   void set_quality(const Quality& quality);
   void set_quality(Lane lane, const Quality& quality);
@@ -152,7 +149,6 @@ class SimulatedNetwork {
   EndpointOf* listening_at(const std::vector<std::string>& urls);
   EndpointOf* reachable_at(Node from, const std::vector<std::string>& urls);
   EndpointOf* find(uint64_t endpoint);
-  uint16_t format_of(Node node) const { return formats_.contains(node) ? formats_.at(node) : Network::kFormatOnce; }
   const Quality& quality_of(Lane lane) const;
   bool happens(uint32_t per_million) { return random_.below(1'000'000) < per_million; }
   void note(const Event& event, uint64_t outcome);
@@ -161,7 +157,6 @@ class SimulatedNetwork {
   SeededRandom random_;
   Quality quality_;
   std::map<Lane, Quality> lane_quality_;
-  std::map<Node, uint16_t> formats_;
   std::map<Node, uint64_t> bandwidth_;
   std::map<Node, uint64_t> bytes_to_;
   std::map<uint64_t, EndpointOf*> endpoints_;

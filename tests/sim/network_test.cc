@@ -82,26 +82,6 @@ class SimNetwork : public testing::Test {
   std::unique_ptr<SimulatedNetwork::Endpoint> endpoints[kNodes];
 };
 
-TEST_F(SimNetwork, ReportsFormatsAndRefusesOlderOnes) {
-  EXPECT_EQ(endpoints[0]->peer_format(id(1)), 4);
-  network.set_format(1, 1);
-  open(1);
-  EXPECT_EQ(endpoints[0]->peer_format(id(1)), 1);
-  EXPECT_TRUE(send(1, 0, "in flight"));
-  endpoints[0]->require_format(2);
-  EXPECT_FALSE(send(0, 1, "x"));
-  EXPECT_FALSE(send(1, 0, "x"));
-  EXPECT_FALSE(network.ask_cluster(1, {url(0)}));
-  EXPECT_TRUE(send(2, 0, "current"));
-  run();
-  EXPECT_THAT(heard[0].frames, ElementsAre("102:current"));
-  network.cut_off(2, {0, 1});
-  open(2);
-  EXPECT_EQ(endpoints[2]->peer_format(id(0)), 0);
-  network.heal_all();
-  EXPECT_EQ(endpoints[2]->peer_format(id(0)), 4);
-}
-
 TEST_F(SimNetwork, AnEndingProcessClosesItsConnectionsUnlessTheLinkIsCutOrThePowerIsOff) {
   network.cut(0, 2);
   endpoints[0].reset();

@@ -36,7 +36,7 @@ class WriteQueue {
     int64_t copied_bytes_max = 0;                      // of one command
     std::function<bool(Command)> propose;              // false: overloaded
     std::function<bool(std::function<void()>)> defer;  // runs it on a thread that may read the store; false: overloaded
-    // See OnceGate.
+    // See OnceProposer.
     std::function<void(const conclavepb::Entry&, Done, std::function<void(Done)>)> refuse_unless_repeat;
   };
   explicit WriteQueue(Parts parts);

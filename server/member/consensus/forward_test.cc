@@ -16,8 +16,6 @@ struct Wire final : Network {
   Status start(Receiver&) override { return {}; }
   void stop() override {}
   void set_peers(std::vector<Peer>, std::vector<uint64_t>) override {}
-  uint16_t peer_format(uint64_t) const override { return kFormatAuth; }
-  void require_format(uint16_t) override {}
   bool send(uint64_t to, Lane lane, Bytes frame) override {
     EXPECT_EQ(lane, Lane::kForward);
     if (open) sent.emplace_back(to, std::move(frame));

@@ -14,8 +14,6 @@ struct AnswersWire final : Network {
   Status start(Receiver&) override { return {}; }
   void stop() override {}
   void set_peers(std::vector<Peer>, std::vector<uint64_t>) override {}
-  uint16_t peer_format(uint64_t) const override { return kFormatAuth; }
-  void require_format(uint16_t) override {}
   bool send(uint64_t, Lane lane, Bytes bytes) override {
     if (lane == Lane::kAppend) replication = *raft::decode(as_bytes(bytes));
     if (lane != Lane::kForward) return true;

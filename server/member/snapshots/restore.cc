@@ -84,7 +84,6 @@ Result<std::optional<store::Mark>> begin_anew(store::Store& store, const std::ve
   }
   apply::Members all;
   for (const apply::Member& member : members) TRY(all.add(member));
-  all.begin_with_once_support();
   if (what.jumps()) all.set_recovery_term(kFoundingTerm);
   meta.applied_index = kFoundingIndex;
   meta.applied_term = kFoundingTerm;

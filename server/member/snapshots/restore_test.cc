@@ -121,15 +121,6 @@ TEST_F(Restore, EndsAllClientIdentitiesAndKeepsTheFeatureEnabled) {
             restored.mvcc->content_hash() + once::Table::load(*restored.folder.store)->hash());
 }
 
-TEST_F(Restore, MarksTheClusterAsOneThatMayEnableExactlyOnceWrites) {
-  ASSERT_TRUE(restore_into(volume));
-  test::Machine restored(volume, options);
-  ASSERT_TRUE(restored.open());
-  conclavepb::StoredMembers members;
-  ASSERT_TRUE(members.ParseFromString(restored.folder.store->meta().membership));
-  EXPECT_TRUE(members.began_with_once_support());
-}
-
 TEST_F(Restore, CleansUpAfterAnError) {
   volume.inject({.operation = MemoryDisk::Operation::kWrite, .code = Code::kResourceExhausted, .path = "data/wal"});
   ASSERT_FALSE(restore_into(volume));

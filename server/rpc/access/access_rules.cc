@@ -132,8 +132,6 @@ void add_once_rules(Rules& rules) {
   rules[once + "Write"] = rule_for<conclavepb::WriteRequest>([](const auto& r) { return writes_once(r); });
   rules[once + "Register"] =
       rules[once + "Abandon"] = {[](const http::Message&) { return AccessPlan{.demand = auth::any_user()}; }};
-  rules[once + "Status"] = kStatusRule;
-  rules[once + "Enable"] = kRootRule;
 }
 
 void add_coordination_rules(Rules& rules) {

@@ -47,7 +47,6 @@ class FakeMember final : public member::Member {
     }
   }
 
-  conclavepb::OnceStatusResponse once_status() const override { return {}; }
   std::optional<member::Stall> stall() const override { return stalled; }
   Status serving() const override { return serves; }
   Status data_trusted() const override { return {}; }

@@ -62,19 +62,6 @@ void register_client(Context& context, http::UnaryCall call) {
   propose<conclavepb::RegisterResponse>(context, client_change(ClientChange::REGISTER), call);
 }
 
-void enable_once(Context& context, http::UnaryCall call) {
-  propose<conclavepb::EnableResponse>(context, client_change(ClientChange::ENABLE), call);
-}
-
-void once_status(Context& context, http::UnaryCall call) {
-  with_reader(context, call.info.io_thread, false, std::move(call.reply),
-              [&context](mvcc::Reader& reader, http::Reply reply) {
-                conclavepb::OnceStatusResponse response = context.member.once_status();
-                context.header.fill_at(reader.at().revision, response.mutable_header());
-                reply.send_now(response);
-              });
-}
-
 }  // namespace
 
 void add_once(http::Router& router, Context& context) {
@@ -82,8 +69,6 @@ void add_once(http::Router& router, Context& context) {
   routes.add<conclavepb::RegisterRequest>("Register", {"/v3/once/register"}, register_client);
   routes.add<WriteRequest>("Write", {"/v3/once/write"}, write_once);
   routes.add<conclavepb::AbandonRequest>("Abandon", {"/v3/once/abandon"}, abandon_write);
-  routes.add<conclavepb::OnceStatusRequest>("Status", {"/v3/once/status"}, once_status);
-  routes.add<conclavepb::EnableRequest>("Enable", {"/v3/once/enable"}, enable_once);
 }
 
 }  // namespace rpc

@@ -1,4 +1,4 @@
-// When a cluster enables exactly-once writes, and what identities survive.
+// Exactly-once writes need no setup, and identities survive what they should.
 #include <gmock/gmock.h>
 
 #include "once/entries_test.h"
@@ -36,115 +36,41 @@ Bytes registered_client(Scenario& scenario, size_t node) {
   return response ? dynamic_cast<const conclavepb::RegisterResponse&>(**response).client() : Bytes();
 }
 
+int64_t registered_clients(Scenario& scenario) {
+  const std::string page = scenario.cluster.node(0).machine->registry().text();
+  constexpr std::string_view kSample = "\nconclave_once_clients ";
+  return std::stoll(page.substr(page.find(kSample) + kSample.size()));
+}
+
 // Puts the key "k<sequence>".
 conclavepb::Entry numbered_put(const Bytes& client, uint64_t sequence, const std::string& value = "v") {
   return once::test::identified(once::test::identity(client, sequence),
                                 command::put("k" + std::to_string(sequence), value));
 }
 
-bool await_once_enabled(Scenario& scenario) {
-  return scenario.until([&] {
-    for (size_t node = 0; node < scenario.cluster.size(); ++node) {
-      if (!scenario.cluster.is_up(node) || !scenario.member(node).once_status().enabled()) return false;
-    }
-    return true;
-  });
-}
-
-// Earlier releases stop at these entries, so none may reach the log.
-void expect_once_refused(Scenario& scenario, size_t node, const std::string& obstacle) {
-  ASSERT_TRUE(scenario.await_equal());
-  const uint64_t last_index = scenario.member(node).state().raft.last_index;
-  EXPECT_FALSE(scenario.member(node).once_status().enabled());
-  EXPECT_EQ(once_result(scenario, node, change_of_clients(ClientChange::REGISTER)), once::kErrorNotEnabled);
-  EXPECT_EQ(once_result(scenario, node, numbered_put(once::encode({1, 1}), 1)), once::kErrorNotEnabled);
-  if (obstacle.empty()) {
-    EXPECT_EQ(scenario.member(node).once_status().obstacle(), "");
-  } else {
-    EXPECT_THAT(scenario.member(node).once_status().obstacle(), HasSubstr(obstacle));
-    EXPECT_THAT(once_result(scenario, node, change_of_clients(ClientChange::ENABLE)), HasSubstr(obstacle));
-  }
-  EXPECT_EQ(scenario.member(node).state().raft.last_index, last_index);
-}
-
-void restart_with_format(Scenario& scenario, SimulatedNetwork::Node node, uint16_t format) {
-  scenario.stop(node);
-  scenario.cluster.network.set_format(node, format);
-  scenario.start(node);
-  scenario.run_for(seconds(5));
-}
-
-TEST(ExactlyOnce, ANewClusterHasItEnabledWhenAllMembersAreReady) {
+TEST(ExactlyOnce, WorksAsSoonAsThereIsAQuorum) {
   for (const size_t nodes : {1U, 3U, 5U}) {
     for_seeds(6, [nodes](uint64_t seed) {
       Scenario scenario({.nodes = nodes, .seed = seed});
-      ASSERT_TRUE(scenario.until([&] {
-        for (size_t node = 0; node < nodes; ++node) {
-          if (!scenario.cluster.is_up(node) || !scenario.member(node).state().ready) return false;
-        }
-        return true;
-      }));
-      const Bytes client = registered_client(scenario, seed % nodes);
+      const size_t running = nodes / 2 + 1;
+      for (size_t node = running; node < nodes; ++node) scenario.stop(node);
+      scenario.await_leader();
+      const Bytes client = registered_client(scenario, seed % running);
       EXPECT_EQ(once_result(scenario, 0, numbered_put(client, 1)), "applied at 2");
-      EXPECT_EQ(once_result(scenario, nodes - 1, numbered_put(client, 1)), "repeat of 2");
+      EXPECT_EQ(once_result(scenario, running - 1, numbered_put(client, 1)), "repeat of 2");
     });
   }
 }
 
-TEST(ExactlyOnce, ANewClusterWaitsForAMemberThatHasNotStarted) {
+TEST(ExactlyOnce, AnIdFromAnotherClusterIsUnknownBeforeTheFirstRegistration) {
   Scenario scenario({});
-  scenario.stop(2);
-  scenario.run_for(seconds(10));
-  expect_once_refused(scenario, 0, "has not connected");
-  scenario.start(2);
-  EXPECT_TRUE(await_once_enabled(scenario));
-}
-
-TEST(ExactlyOnce, AClusterThatHadAnEarlierReleaseWaitsForItsOperator) {
-  Scenario scenario({});
-  scenario.cluster.network.set_format(2, Network::kFormatAuth);
-  scenario.stop(2);
-  scenario.run_for(seconds(5));
-  // All members run this build, so the test makes the earlier release's announcement, which lacks `supports_once`.
-  for (const apply::Member& member : scenario.member(0).members()) {
-    if (member.peer_urls != scenario.cluster.node(2).options.peer_urls) continue;
-    conclavepb::Entry announcement;
-    announcement.mutable_member_attributes()->set_id(member.id);
-    ASSERT_EQ(once_result(scenario, 0, announcement), "ok");
-  }
-  scenario.start(2);
-  scenario.run_for(seconds(5));
-  expect_once_refused(scenario, 0, "runs a release without exactly-once writes; upgrade it");
-
-  restart_with_format(scenario, 2, Network::kFormatOnce);
-  expect_once_refused(scenario, 0, "");
-  restart_with_format(scenario, 2, Network::kFormatAuth);  // a rollback
-  expect_once_refused(scenario, 0, "upgrade it");
-  restart_with_format(scenario, 2, Network::kFormatOnce);
-  EXPECT_EQ(once_result(scenario, 0, change_of_clients(ClientChange::ENABLE)), "ok");
-  EXPECT_TRUE(await_once_enabled(scenario));
-}
-
-TEST(ExactlyOnce, PeersOfAnOlderFormatAreRefusedAfterwards) {
-  Scenario scenario({});
-  ASSERT_TRUE(await_once_enabled(scenario));
-  ASSERT_TRUE(scenario.await_equal());
-  restart_with_format(scenario, 2, Network::kFormatAuth);
-  for (const char* value : {"running", "restarted"}) {
-    scenario.must(0, command::put("k", value));
-    scenario.run_for(seconds(5));
-    EXPECT_EQ(scenario.look(1, "k"), value);
-    EXPECT_EQ(scenario.look(2, "k"), "");
-    for (const SimulatedNetwork::Node node : {0U, 1U}) restart_with_format(scenario, node, Network::kFormatOnce);
-  }
-  restart_with_format(scenario, 2, Network::kFormatOnce);
-  ASSERT_TRUE(scenario.await_equal());
-  EXPECT_EQ(scenario.look(2, "k"), "restarted");
+  const auto abandonment = once::test::abandonment(once::test::identity(once::encode({1, 1}), 1));
+  EXPECT_EQ(once_result(scenario, scenario.await_leader(), abandonment), once::kErrorUnknownClient);
 }
 
 TEST(ExactlyOnce, ResultsAndBarsArriveWithASnapshot) {
   Scenario scenario({});
-  ASSERT_TRUE(await_once_enabled(scenario));
+  scenario.await_leader();
   const size_t leader = scenario.await_leader();
   const size_t lagging = scenario.follower(leader);
   scenario.stop(lagging);
@@ -166,7 +92,7 @@ TEST(ExactlyOnce, AMemberOverItsQuotaStillReturnsTheResultOfARepeat) {
   Scenario scenario({.options = [](member::Options& options) {
     if (options.name == "m0") options.quota_bytes = 200'000;
   }});
-  ASSERT_TRUE(await_once_enabled(scenario));
+  scenario.await_leader();
   const Bytes client = registered_client(scenario, 0);
   const std::string large(300'000, 'v');
   ASSERT_EQ(once_result(scenario, 1, numbered_put(client, 1, large)), "applied at 2");
@@ -183,7 +109,7 @@ TEST(ExactlyOnce, AForcedStartAppliesTheLoggedWritesAndThenEndsTheIdentities) {
   for (const bool client_is_in_store : {false, true}) {
     SCOPED_TRACE(client_is_in_store);
     Scenario scenario({});
-    ASSERT_TRUE(await_once_enabled(scenario));
+    scenario.await_leader();
     const Bytes client = registered_client(scenario, 0);
     // Ends with a checkpoint, so that the following writes do not cause one.
     const int64_t revision = client_is_in_store ? scenario.fill(1, 240'000) : 1;
@@ -203,7 +129,7 @@ TEST(ExactlyOnce, AForcedStartAppliesTheLoggedWritesAndThenEndsTheIdentities) {
     scenario.cluster.node(0).options.force_new_cluster = true;
     ASSERT_TRUE(scenario.cluster.start(0));
     ASSERT_EQ(scenario.look(0, "k2"), "");
-    ASSERT_EQ(scenario.member(0).once_status().enabled(), client_is_in_store);
+    ASSERT_EQ(registered_clients(scenario), client_is_in_store ? 1 : 0);
     // The identities must end even if the forced start is interrupted before it has applied anything.
     scenario.power_off(0, MemoryDisk::Loss::kEverything);
     scenario.cluster.node(0).options.force_new_cluster = false;
@@ -213,7 +139,7 @@ TEST(ExactlyOnce, AForcedStartAppliesTheLoggedWritesAndThenEndsTheIdentities) {
       EXPECT_EQ(once_result(scenario, 0, numbered_put(client, sequence)), once::kErrorUnknownClient);
     }
     EXPECT_EQ(scenario.look(0, "k1") + scenario.look(0, "k2") + scenario.look(0, "k3"), "vv");
-    EXPECT_EQ(scenario.member(0).once_status().clients(), 0);
+    EXPECT_EQ(registered_clients(scenario), 0);
     constexpr int kJump = 1'000'000'000;  // the simulated date is too early for a floor
     EXPECT_EQ(once_result(scenario, 0, numbered_put(registered_client(scenario, 0), 1)), applied(kJump + 3));
   }

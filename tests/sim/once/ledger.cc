@@ -118,7 +118,7 @@ bool OnceLedger::failed(size_t request, const Error& error, int64_t revision) {
     write.barred = true;
     return true;
   }
-  if (error.code == Code::kInvalidArgument || error.message == once::kErrorNotEnabled) fault(id, error.message);
+  if (error.code == Code::kInvalidArgument) fault(id, error.message);
   return false;
 }
 

@@ -167,31 +167,6 @@ TEST(Auth, ReachesALaggingMemberInASnapshotAndSurvivesItsRestart) {
   });
 }
 
-TEST(Auth, IsRefusedUntilEveryMemberIsUpgraded) {
-  Scenario scenario({});
-  // Members of the current format would enable exactly-once writes, and then refuse the old one.
-  for (const SimulatedNetwork::Node node : {0U, 1U, 2U})
-    scenario.cluster.network.set_format(node, Network::kFormatAuth);
-  const size_t old = scenario.follower(scenario.await_leader());
-  scenario.stop(old);
-  scenario.cluster.network.set_format(old, 1);
-  scenario.start(old);
-  scenario.run_for(seconds(5));  // until all members have announced themselves
-  const size_t leader = scenario.await_leader();
-  const uint64_t applied = scenario.published(leader).applied_index;
-  const size_t upgraded = (old + 1) % 3;
-  EXPECT_THAT(outcome_of(scenario, upgraded, as_root(change(AuthChange::ADD_USER, "root"))),
-              testing::HasSubstr("runs a release without authentication; upgrade it"));
-  EXPECT_EQ(outcome_of(scenario, upgraded, as_root(change(AuthChange::DISABLE))), "");
-  EXPECT_EQ(scenario.published(leader).applied_index, applied);
-
-  scenario.stop(old);
-  scenario.cluster.network.set_format(old, Network::kFormatAuth);
-  scenario.start(old);
-  ASSERT_TRUE(scenario.await_equal());
-  enable_auth(scenario, upgraded);
-}
-
 // Acknowledged users are never lost and forbidden writes never happen. The invariants compare the members' states.
 TEST(Auth, HoldsUnderRandomFaults) {
   size_t acknowledged = 0;

@@ -87,8 +87,6 @@ class SimulatedMembers final : public Members {
       nodes_[index].process = 0;
     };
     CHECK(cluster_.run_until([this] { return all_ready(); }, kSetupTimeout), options.seed);
-    CHECK(cluster_.run_until([this] { return cluster_.member(0).once_status().enabled(); }, kSetupTimeout),
-          options.seed);
     if (options.authentication) enable_authentication();
   }
 
