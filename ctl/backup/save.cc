@@ -143,7 +143,7 @@ Sources find_sources(Context& context) {
   }
   if (sources.endpoints.empty())
     throw Failure(Exit::kBadConnection, "no member is healthy (" + join(problems, "; ") +
-                                            "); \"snapshot save\" can still save one member's state");
+                                            "); \"snapshot save --allow-stale\" can still save one member's state");
   return sources;
 }
 

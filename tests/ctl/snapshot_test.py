@@ -4,13 +4,14 @@ import http.server
 import json
 import os
 import signal
+import struct
 import subprocess
 import tempfile
 import threading
 import unittest
 from pathlib import Path
 
-from cluster import eventually
+from cluster import Cluster, eventually
 from ctl_harness import SERVER, TIMEOUT, ClusterTest, Ctl
 from server import b64
 from terminal import Terminal
@@ -59,6 +60,28 @@ class RealMember(ClusterTest):
         self.ctl.fails(6, "snapshot", "save", f"{self.cluster.folder}/missing/backup.db")
 
 
+class CutOffMember(unittest.TestCase):
+    def test_stale_data_is_saved_only_on_request(self):
+        cluster = self.enterContext(Cluster(SERVER, proxied=True))
+        cut = cluster.followers()[0]
+        cluster.leader().put("written", "earlier", timeout=TIMEOUT)
+        cluster.same_everywhere()
+        cluster.isolate([cut])
+        others = [member for member in cluster if member is not cut]
+        Ctl(others)("put", "missed", "later")
+        backup = Path(cluster.folder, "backup.db")
+
+        for target in (backup, "-"):
+            done = Ctl([cut]).run("snapshot", "save", target, "--command-timeout=2s", code=2)
+            self.assertEqual((done.stdout, list(backup.parent.glob("backup.db*"))), ("", []))
+            self.assertIn("pass --allow-stale", done.stderr)
+        Ctl([cut])("snapshot", "save", backup, "--allow-stale")
+        self.assertIn(b"writtenearlier", backup.read_bytes())
+        self.assertNotIn(b"missedlater", backup.read_bytes())
+        Ctl([cut, *others])("snapshot", "save", backup, "--command-timeout=10s")
+        self.assertIn(b"missedlater", backup.read_bytes())
+
+
 def message(blob):
     return json.dumps({"result": {"blob": b64(blob)}}).encode() + b"\n"
 
@@ -67,7 +90,7 @@ class MockMember(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         self.rfile.read(int(self.headers["Content-Length"]))
         snapshot = self.path.endswith("/snapshot")
-        body = self.server.body if snapshot else b'{"header":{"member_id":"1"},"leader":"1"}'
+        body = self.server.body if snapshot else b'{"header":{"member_id":"1","revision":"7"},"leader":"1"}'
         self.send_response(200)
         self.send_header("Content-Length", str(len(body) + (self.server.missing if snapshot else 0)))
         self.end_headers()
@@ -110,6 +133,19 @@ class BrokenDownloads(unittest.TestCase):
         self.mock.body, self.mock.missing = message(whole[:-5]) + message(whole[-5:]), 0
         self.ctl("snapshot", "save", self.backup)
         self.assertEqual(self.backup.read_bytes(), whole)
+
+    def test_a_snapshot_that_is_behind_the_read_is_refused(self):
+        def serve(revision):
+            data = struct.pack("<8s64xQ432x", b"CNCLSNAP", revision)
+            self.mock.body = message(data[:40]) + message(data[40:] + hashlib.sha256(data).digest())
+
+        self.mock.may_close.set()
+        serve(6)
+        self.assertIn("lacks acknowledged writes", self.ctl.fails(2, "snapshot", "save", self.backup))
+        self.assert_untouched()
+        self.ctl("snapshot", "save", self.backup, "--allow-stale")
+        serve(7)
+        self.ctl("snapshot", "save", self.backup)
 
     def test_a_signal_removes_the_partial_file(self):
         self.mock.body, self.mock.missing = message(bytes(512)), 10
