@@ -23,14 +23,13 @@ void create_durable_directory(const fs::path& path) {
   sync_parent_directory(path);
 }
 
-std::vector<std::string> entries_of(const fs::path& directory, bool required) {
+std::vector<std::string> entries_of(const fs::path& directory) {
   std::vector<std::string> names;
   std::error_code error;
   for (fs::directory_iterator entry(directory, error); !error && entry != fs::end(entry); entry.increment(error))
     names.push_back(entry->path().filename());
   const bool absent = error == std::errc::no_such_file_or_directory || error == std::errc::not_a_directory;
-  if (error && (required || !absent))
-    throw Failure(Exit::kIo, "cannot list " + directory.string() + ": " + error.message());
+  if (error && !absent) throw Failure(Exit::kIo, "cannot list " + directory.string() + ": " + error.message());
   return names;
 }
 
@@ -50,9 +49,9 @@ class DirectoryStore final : public Store {
 
   std::vector<StoredBackup> list(const std::string& cluster) override {
     Listing listing;
-    for (const std::string& directory : cluster.empty() ? entries_of(root_, true) : std::vector{cluster}) {
+    for (const std::string& directory : cluster.empty() ? entries_of(root_) : std::vector{cluster}) {
       if (!is_cluster_id(directory)) continue;
-      for (const std::string& file : entries_of(root_ / directory, false)) {
+      for (const std::string& file : entries_of(root_ / directory)) {
         const std::string name = directory + "/" + file;
         listing.add(name, [&] { return size(name); });
       }
@@ -88,7 +87,7 @@ class DirectoryStore final : public Store {
   }
 
   void discard_abandoned(const std::string& cluster) override {
-    for (const std::string& file : entries_of(root_ / cluster, false)) {
+    for (const std::string& file : entries_of(root_ / cluster)) {
       const std::size_t suffix = file.find(".part-");
       if (suffix == std::string::npos) continue;
       const auto name = Name::parse(cluster + "/" + file.substr(0, suffix));

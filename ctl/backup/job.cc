@@ -50,6 +50,16 @@ std::chrono::seconds usual_spacing(std::vector<StoredBackup> backups) {
   return gaps[3 * gaps.size() / 4];
 }
 
+// Any backup counts, because a data loss erases the job's record, and a restore changes the cluster ID.
+void require_no_encrypted_backups(Store& store) {
+  for (const StoredBackup& backup : store.list("")) {
+    if (backup.name.encrypted)
+      throw Failure(Exit::kBadArguments,
+                    "cannot save an unencrypted backup in a location that has encrypted ones, such as " +
+                        backup.name.text() + "; set --recipient or CONCLAVE_BACKUP_RECIPIENT, or pass --plaintext");
+  }
+}
+
 }  // namespace
 
 void Job::run_once() {
@@ -68,10 +78,7 @@ void Job::run_once() {
     });
   });
   const std::string discard_error = error_of([&] { store_.discard_abandoned(hex_id(sources.cluster_id)); });
-  if (before.has_encrypted() && options_.recipients.empty() && !options_.plaintext_intended)
-    warn(
-        "this backup is not encrypted, although earlier ones were; set --recipient or CONCLAVE_BACKUP_RECIPIENT, or "
-        "confirm the change with --plaintext");
+  if (options_.recipients.empty() && !options_.plaintext_intended) require_no_encrypted_backups(store_);
 
   const std::string origin = join({options_.origin_label, options_.name, before.id}, "_");
   const StoredBackup backup =
@@ -84,7 +91,7 @@ void Job::run_once() {
       stored.set_keys(keys);
       const conclave::ResponseHeader now = Context::header();  // of the read of `stored`
       if (now.cluster_id == sources.cluster_id && std::cmp_greater_equal(number(now.revision), backup.name.revision))
-        stored.finish(backup, digest_of(options_.recipients), options_.plaintext_intended);
+        stored.finish(backup, digest_of(options_.recipients));
     });
   });
   options_.report("saved", backup);
@@ -172,7 +179,7 @@ std::optional<std::chrono::sys_seconds> Job::last_stored() {
   // After an error, the record is empty, so a backup follows and reports the cause.
   error_of([&] { record = open_record(context_, sources, options_.name).read(); });
   if (record.saved.empty() || record.interval_seconds != options_.expected_interval.count() ||
-      record.recipients != digest_of(options_.recipients) || (record.encryption_lost && options_.plaintext_intended))
+      record.recipients != digest_of(options_.recipients))
     return std::nullopt;
   for (const StoredBackup& backup : store_.list(hex_id(sources.cluster_id))) {
     if (JobRecord::entry(backup) == record.saved.back()) return backup.name.time;

@@ -45,7 +45,7 @@ JobRecord parse_record(const std::optional<conclave::KeyValue>& stored) {
   if (version != stored->version) return record;  // another program copied it here, perhaps without the data
   // Release 0.4.0 does not write these fields.
   if (std::string id; fields >> id && Name::is_id(id)) record.id = id;
-  fields >> record.encryption_lost >> record.retention_failures;
+  if (std::string unused; fields >> unused) fields >> record.retention_failures;
   for (auto* ids : {&record.started, &record.saved}) {
     std::istringstream line = next_line(lines);
     ids->assign(std::istream_iterator<std::string>(line), {});
@@ -56,8 +56,8 @@ JobRecord parse_record(const std::optional<conclave::KeyValue>& stored) {
 std::string record_text(const JobRecord& record, std::int64_t version) {
   const std::string fields =
       join({kRecordMagic, "1", std::to_string(record.last_success), std::to_string(record.interval_seconds),
-            std::to_string(record.keys), std::to_string(version), record.recipients, record.id,
-            record.encryption_lost ? "1" : "0", std::to_string(record.retention_failures)},
+            std::to_string(record.keys), std::to_string(version), record.recipients, record.id, "0",
+            std::to_string(record.retention_failures)},
            " ");
   return join({fields, join(record.started, " "), join(record.saved, " "), ""}, "\n");
 }
@@ -85,11 +85,10 @@ void JobRecord::set_keys(std::int64_t count) {
 
 void JobRecord::start(const std::string& backup_id) { append_id(started, backup_id, kStartedMax); }
 
-void JobRecord::finish(const StoredBackup& backup, const std::string& recipients_digest, bool plaintext_intended) {
+void JobRecord::finish(const StoredBackup& backup, const std::string& recipients_digest) {
   if (std::erase(started, backup.name.id) == 0) return;
   append_id(saved, entry(backup), kSavedMax);
   last_success = backup.name.time.time_since_epoch().count();
-  encryption_lost = has_encrypted() && !backup.name.encrypted && !plaintext_intended;
   recipients = recipients_digest;
 }
 

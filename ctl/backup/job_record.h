@@ -21,7 +21,6 @@ struct JobRecord {
   std::int64_t keys = 0;                  // count_durable_keys() at the last backup
   std::string recipients = "-";           // a digest of the last backup's public keys
   std::string id = Name::new_id();        // tells this job from one of the same name in another installation
-  bool encryption_lost = false;           // the job encrypted earlier backups, but not the last one
   std::int64_t retention_failures = 0;    // in consecutive runs
   std::vector<std::string> started = {};  // IDs of backups that are running or have failed
   std::vector<std::string> saved = {};    // entry() of the backups that retention may delete
@@ -32,9 +31,8 @@ struct JobRecord {
   // If most keys are gone, it forgets all backups and prints a warning.
   void set_keys(std::int64_t count);
   void start(const std::string& backup_id);
-  bool has_encrypted() const { return encryption_lost || recipients != "-"; }
   // Changes nothing if the record has lost the backup's ID since start().
-  void finish(const StoredBackup& backup, const std::string& recipients_digest, bool plaintext_intended);
+  void finish(const StoredBackup& backup, const std::string& recipients_digest);
 };
 
 bool is_job_record(const conclave::KeyValue& kv);

@@ -37,7 +37,7 @@ class Store {
   static constexpr std::chrono::hours kAbandonedAfter{24};
 
   virtual ~Store() = default;
-  // The backups of one cluster, or of all if `cluster` is empty, in any order.
+  // The backups of one cluster, or of all if `cluster` is empty, in any order. A missing directory has none.
   virtual std::vector<StoredBackup> list(const std::string& cluster) = 0;
   virtual std::optional<std::uint64_t> size(const std::string& name) = 0;  // nothing if the file is absent
   virtual std::unique_ptr<Upload> create(const std::string& name, std::uint64_t approximate_bytes) = 0;

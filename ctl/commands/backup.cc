@@ -153,9 +153,12 @@ void run_list(Context& context, const Arguments& arguments) {
         {name.text(), format_utc(name.time), std::to_string(name.revision), human_bytes(backup.bytes)});
     if (has_origins) table.rows.back().push_back(backup.origin.empty() ? "unknown" : backup.origin);
   }
-  if (backups.empty())
-    warn("there are no backups in " + arguments.text("location") +
-         "; give the job's exact location, without a cluster ID");
+  if (backups.empty()) {
+    const std::string location(trim(arguments.text("location")));
+    if (!is_bucket(location) && ::access((location + "/").c_str(), F_OK) != 0)
+      throw io_failure("cannot list " + location);
+    warn("there are no backups in " + location + "; give the job's exact location, without a cluster ID");
+  }
   context.json() ? print_json(list) : context.show_with_header(table);
 }
 
@@ -239,7 +242,7 @@ std::vector<Option> job_options() {
        .help = "Encrypt to this public key of age-keygen; repeatable",
        .variables = {"CONCLAVE_BACKUP_RECIPIENT"}},
       {.name = "plaintext",
-       .help = "Confirm that a job that used to encrypt no longer does",
+       .help = "Save unencrypted backups even if the location has encrypted ones",
        .variables = {"CONCLAVE_BACKUP_PLAINTEXT"}},
       {.name = "s3-sse",
        .value = "MODE",

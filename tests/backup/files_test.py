@@ -144,10 +144,10 @@ class Files(BackupCase):
         record = (GOLDEN / "record.txt").read_text()
         for _ in range(4):  # the version in the record
             self.ctl("put", "__backups/default", record)
-        name = self.save()
+        name = self.save("--plaintext")
         job_id = next(self.location.glob(f"{name}_*.origin")).stem[-8:]
         self.assertEqual(self.ctl("get", "__backups/default", "--print-value-only").split()[3:],
-                         ["43200", "1", "6", "-", job_id, "1", "0", *record.split()[7:],
+                         ["43200", "1", "6", "-", job_id, "0", "0", *record.split()[7:],
                           f"{name[-13:-5]}:{(self.location / name).stat().st_size}"])
 
     def test_golden_files_with_origins(self):
@@ -159,9 +159,9 @@ class Files(BackupCase):
         record = (golden / "record.txt").read_text()
         for _ in range(int(record.split()[5])):  # the version in the record
             self.ctl("put", "__backups/default", record)
-        self.assertEqual(self.warnings()[-2:], ["job default no longer encrypts its backups",
-                                                "job default: retention did not complete in the last run"])
-        self.assertEqual(self.ctl.json("backup", "run", "--origin=new")["saved"]["origin"], f"new_default_{record.split()[7]}")
+        self.assertEqual(self.warnings()[-1], "job default: retention did not complete in the last run")
+        saved = self.ctl.json("backup", "run", "--origin=new", "--plaintext")["saved"]
+        self.assertEqual(saved["origin"], f"new_default_{record.split()[7]}")
 
 
 if __name__ == "__main__":

@@ -122,7 +122,7 @@ class Retention(BackupCase):
     def test_a_copied_record(self):
         names = [self.save(), self.save()]
         record, export = self.ctl("get", "__backups/default", "--print-value-only"), self.ctl("export")
-        self.ctl("del", "--prefix", "")
+        self.ctl("del", "--prefix", "", "--yes")
         self.assertEqual(self.ctl("import", stdin=export), "Imported 1 keys\n")
         self.ctl("put", "__backups/default", record)
         self.assert_survive(names)
@@ -204,6 +204,47 @@ class Sources(BackupCase):
         self.fetch(self.save("--user", "root:secret"))
 
 
+class LostRecipient(BackupCase):
+    def setUp(self):
+        super().setUp()
+        self.member = self.start_member()
+        self.key, self.identity = self.new_key()
+        self.encrypted = self.save("--recipient", self.key)
+
+    def assert_refused(self, ctl, *options):
+        before = set(self.location.rglob("*"))
+        error = ctl.fails(128, "backup", "run", "--keep=1", *options)
+        self.assertRegex(error, f"Error: cannot save an unencrypted backup .*{self.encrypted}.*--plaintext")
+        self.assertEqual(set(self.location.rglob("*")), before)
+
+    def test_an_unset_or_empty_variable(self):
+        self.assert_refused(self.ctl)
+        self.assert_refused(self.client([self.member], CONCLAVE_BACKUP_RECIPIENT=""))
+        self.assertRegex(self.save("--recipient", self.key), r"\.age$")
+
+    def test_a_lost_record(self):
+        self.ctl("del", "__backups/default")
+        self.assert_refused(self.ctl)
+        self.assertEqual(self.warnings(), ["job default has completed no backup"])
+
+    def test_a_restored_cluster_with_another_id(self):
+        self.member.restore(self.fetch(self.encrypted, "--identity", self.identity))
+        self.assertNotEqual(f"{self.ctl.json('get', 'order')['header']['cluster_id']:x}", self.encrypted.partition("/")[0])
+        self.assert_refused(self.ctl)
+
+    def test_a_running_job_reports_the_refusal(self):
+        job = self.ctl.start(self, "backup", "run", "--interval=1h")
+        self.assertIn(b"Error: cannot save an unencrypted backup", read_until(job.stderr.fileno(), b"\n"))
+        self.assertEqual(self.names(), [self.encrypted])
+
+    def test_plain_text_must_be_requested_while_an_encrypted_backup_remains(self):
+        self.assertRegex(self.save("--plaintext"), r"\.snap$")
+        self.assert_refused(self.ctl)
+        name = self.save("--keep=1", ctl=self.client([self.member], CONCLAVE_BACKUP_PLAINTEXT="true"))
+        self.assertEqual(self.names(), [name])
+        self.assertEqual((self.ctl.run("backup", "run").stderr, self.warnings()), ("", []))
+
+
 class Schedule(BackupCase):
     def findings(self):
         return [f"{one['result']}: {one['finding']}" for one in self.ctl.json("doctor") if one["check"] == "backups"]
@@ -216,17 +257,6 @@ class Schedule(BackupCase):
             read_until(job.stderr.fileno(), b"The next backup is due")
             job.send_signal(signal.SIGTERM)
             self.assertEqual((job.wait(TIMEOUT), len(self.names())), (0, count))
-
-    def test_lost_encryption_is_reported_until_it_is_repaired_or_confirmed(self):
-        member, key = self.start_member(), self.new_key()[0]
-        self.assertIn("RECIPIENT is empty", self.client([member], CONCLAVE_BACKUP_RECIPIENT="").run("backup", "run").stderr)
-        for remedy in (f"--recipient={key}", "--plaintext"):
-            self.save("--recipient", key)
-            for ctl in (self.client([member], CONCLAVE_BACKUP_RECIPIENT=""), self.ctl):
-                self.assertIn("Warning: this backup is not encrypted", ctl.run("backup", "run").stderr)
-                self.assertEqual(self.warnings(), ["job default no longer encrypts its backups"])
-            self.assertEqual((self.ctl.run("backup", "run", remedy).stderr, self.warnings()), ("", []))
-        self.assertEqual(self.ctl.run("backup", "run").stderr, "")
 
     def test_a_time_in_the_future_is_reported(self):
         self.start_member()

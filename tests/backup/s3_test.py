@@ -188,7 +188,7 @@ class OnMinio(AnyServer, BackupCase):
 
     def test_a_cluster_that_is_emptied_during_the_upload_keeps_its_backups(self):
         self.start_member()
-        empty = self.fault("PUT", lambda exchange: (self.ctl("del", "--prefix", ""), exchange.relay()))
+        empty = self.fault("PUT", lambda exchange: (self.ctl("del", "--prefix", "", "--yes"), exchange.relay()))
         self.save()
         self.assertIn("lost data meanwhile", self.ctl.fails(8, "backup", "run", "--keep=1", empty))
         self.save("--keep=1")
