@@ -36,10 +36,21 @@ bool is_bucket_name(const std::string& text) {
                                         name.find_first_not_of("0123456789") != std::string::npos);
 }
 
+// The DNS suffix of the region's AWS partition.
+const char* aws_domain(const std::string& region) {
+  if (region.starts_with("cn-")) return "amazonaws.com.cn";
+  if (region.starts_with("eusc-")) return "amazonaws.eu";
+  if (region.starts_with("eu-isoe-")) return "cloud.adc-e.uk";
+  if (region.starts_with("us-iso-")) return "c2s.ic.gov";
+  if (region.starts_with("us-isob-")) return "sc2s.sgov.gov";
+  if (region.starts_with("us-isof-")) return "csp.hci.ic.gov";
+  return "amazonaws.com";
+}
+
 }  // namespace
 
 Url service_url(const std::string& service, std::string endpoint, const std::string& region) {
-  if (endpoint.empty()) endpoint = service + "." + region + ".amazonaws.com" + (region.starts_with("cn-") ? ".cn" : "");
+  if (endpoint.empty()) endpoint = service + "." + region + "." + aws_domain(region);
   if (endpoint.find("://") == std::string::npos) endpoint.insert(0, "https://");
   const std::string scheme = lower_case(endpoint.substr(0, endpoint.find("://") + 3));
   std::string server = endpoint.substr(scheme.size());

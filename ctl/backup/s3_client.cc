@@ -81,6 +81,9 @@ S3Response S3Client::send_to(Service service, const Url& url, S3Request request)
     const pugi::xml_node error = root == "ErrorResponse" ? element.child("Error") : element;
     Problem problem = responded ? server_problem(exchange.status, error)
                                 : transport_problem(exchange, s3 ? "--s3-endpoint" : "--sts-endpoint");
+    if (const std::string_view code = error.child_value("Code");
+        s3 && (code == "ExpiredToken" || code == "TokenRefreshRequired"))
+      problem.temporary = credentials_.mark_expired();
     request.offset += exchange.delivered;
     failures = exchange.delivered > 0 ? 1 : failures + 1;  // the object's size limits the attempts that make progress
     if (!problem.temporary || failures >= request.attempts) {

@@ -1,12 +1,11 @@
 #include "ctl/backup/s3_credentials.h"
 
+#include <absl/time/time.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdlib>
-#include <ctime>
 #include <filesystem>
-#include <iomanip>
 #include <map>
 #include <sstream>
 #include <utility>
@@ -138,12 +137,17 @@ void CredentialSource::assume_role(const StsCall& call_sts) {
                                    {"WebIdentityToken", token}}));
   const auto issued = response.document_element().first_element_by_path("AssumeRoleWithWebIdentityResult/Credentials");
   const auto field = [&](const char* name) { return std::string(trim(issued.child_value(name))); };
-  std::tm expiration{};
-  std::istringstream time(field("Expiration"));
-  if (!(time >> std::get_time(&expiration, "%Y-%m-%dT%H:%M:%S")))
+  absl::Time expiration;
+  if (!absl::ParseTime(absl::RFC3339_full, field("Expiration"), &expiration, nullptr) &&
+      !absl::ParseTime("%FT%H:%M:%E*S", field("Expiration"), &expiration, nullptr))  // without a zone, in UTC
     throw Failure(Exit::kError, "the response of " + sts_.text() + " has no credentials with an expiration time");
   credentials_ = validated({field("AccessKeyId"), field("SecretAccessKey"), field("SessionToken")}, "the STS response");
-  expires_at_ = std::chrono::sys_seconds(std::chrono::seconds(::timegm(&expiration)));
+  expires_at_ = std::chrono::floor<std::chrono::seconds>(absl::ToChronoTime(expiration));
+}
+
+bool CredentialSource::mark_expired() {
+  renew_at_ = expires_at_ = {};
+  return !token_file_.empty();
 }
 
 const S3Credentials& CredentialSource::current(const StsCall& call_sts) {

@@ -27,6 +27,8 @@ class CredentialSource {
 
   // Reads a regular file again, or renews a web identity's credentials, because both expire while a job runs.
   const S3Credentials& current(const StsCall& call_sts);
+  // Makes the next current() renew a web identity's credentials. Returns false for other kinds of credentials.
+  bool mark_expired();
 
  private:
   void assume_role(const StsCall& call_sts);

@@ -1,9 +1,11 @@
 """The peculiarities of S3 providers and of STS, on models that listen on the loopback address."""
-import time
+import queue
 import unittest
+from datetime import UTC, datetime, timedelta, timezone
 from urllib.parse import parse_qsl
 
 from backup_case import BackupCase
+from ctl_harness import TIMEOUT
 from s3_model import Bucket
 from s3_proxy import proxy
 from server import b64
@@ -79,6 +81,11 @@ class Providers(BucketCase):
                                         (128, "use --recipient", "--s3-sse=AES256", "--location", self.location)):
             self.assertIn(message, self.ctl.fails(code, "backup", "run", *options))
 
+    def test_a_bucket_with_encrypted_backups_gets_no_plain_text(self):
+        self.save("--recipient", self.new_key()[0])
+        self.assertIn("cannot save an unencrypted backup", self.ctl.fails(128, "backup", "run"))
+        self.assertEqual(self.stored(), [])
+
     def test_advice_names_the_cause(self):
         for code, advice in (("SecondLevelDomainForbidden", "set --s3-addressing virtual"),
                              ("PathStyleDomainForbidden", "set --s3-addressing virtual"),
@@ -110,6 +117,7 @@ class WebIdentity(BucketCase):
 
     def credentials(self):
         self.token, self.calls, self.refusals, self.lifetime = self.scratch / "token", [], [], 3600
+        self.format_time = lambda time: time.strftime("%Y-%m-%dT%H:%M:%S.123Z")
         self.token.write_text("\ufefffirst.token+/=\r\n")
         return {"AWS_WEB_IDENTITY_TOKEN_FILE": str(self.token), "AWS_ROLE_ARN": self.ROLE,
                 "AWS_ENDPOINT_URL_STS": self.enterContext(proxy(0, lambda request: self.sts(request)))}
@@ -123,7 +131,7 @@ class WebIdentity(BucketCase):
             return request.respond(status, f"<ErrorResponse><Error><Code>{code}</Code></Error></ErrorResponse>".encode())
         key = f"key{len(self.calls)}"
         self.bucket.secrets = {(key, "session+/="): "temporary"}
-        expiration = time.strftime("%Y-%m-%dT%H:%M:%S.123Z", time.gmtime(time.time() + self.lifetime))
+        expiration = self.format_time(datetime.now(UTC) + timedelta(seconds=self.lifetime))
         return request.respond(200, f"""<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/">
             <AssumeRoleWithWebIdentityResult><Credentials><SessionToken>session+/=</SessionToken><AccessKeyId>{key}</AccessKeyId>
             <SecretAccessKey>temporary</SecretAccessKey><Expiration>{expiration}</Expiration></Credentials>
@@ -140,6 +148,54 @@ class WebIdentity(BucketCase):
         self.bucket.policy = lambda _: self.token.write_text("second") and None
         self.save()
         self.assertEqual([call["WebIdentityToken"] for call in self.calls[:2]], ["first.token+/=", "second"])
+
+    def test_the_expiration_in_each_time_zone_and_notation(self):
+        self.bucket.policy = lambda _: requests.append(len(self.calls))
+        for hours, notation in ((2, "%:z"), (-5, "%:z"), (-5.5, ".%f%:z"), (-5.5, "%z"), (0, "Z"), (0, ".123456789Z"), (0, "")):
+            zone = timezone(timedelta(hours=hours))
+            self.format_time = lambda time, zone=zone, notation=notation: time.astimezone(zone).strftime(f"%FT%T{notation}")
+            for self.lifetime in (1200, 0):
+                with self.subTest(hours=hours, notation=notation, lifetime=self.lifetime):
+                    requests, self.calls = [], []
+                    self.save()
+                    self.assertEqual(len(self.calls), 1 if self.lifetime else len(requests))
+
+    def test_a_malformed_expiration_is_refused(self):
+        self.format_time = lambda time: time.strftime("%FT%T CEST")
+        self.assertIn("no credentials with an expiration time", self.ctl.fails(1, "backup", "list"))
+
+    def test_credentials_that_s3_reports_as_expired_are_renewed(self):
+        for code in ("ExpiredToken", "TokenRefreshRequired"):
+            self.calls = []
+            self.bucket.policy = lambda request, code=code: (400, code) if request.command == "PUT" and len(self.calls) == 1 else None
+            self.assertIn(self.save(), self.stored())
+            self.assertEqual(len(self.calls), 2)
+
+    def test_renewals_after_expired_token_are_limited(self):
+        self.bucket.policy = lambda _: (400, "ExpiredToken")
+        self.assertIn("400, ExpiredToken", self.ctl.fails(1, "backup", "list"))
+        self.assertEqual(len(self.calls), 6)
+
+    def first_tunnel(self, **variables):
+        """Returns the first HTTPS server that the client requests from a proxy, which connects to none."""
+        hosts = queue.SimpleQueue()
+        url = self.enterContext(proxy(0, lambda request: hosts.put(request.path)))
+        ctl = self.client(https_proxy=url, no_proxy="127.0.0.1", AWS_ENDPOINT_URL="", AWS_ENDPOINT_URL_STS="", **variables)
+        job = ctl.start(self, "backup", "list")
+        host = hosts.get(timeout=TIMEOUT)
+        job.kill()
+        return host
+
+    def test_the_domain_of_each_partition(self):
+        for region, domain in (("eu-west-1", "amazonaws.com"), ("us-gov-west-1", "amazonaws.com"), ("cn-north-1", "amazonaws.com.cn"),
+                               ("eusc-de-east-1", "amazonaws.eu"), ("eu-isoe-west-1", "cloud.adc-e.uk"), ("us-iso-east-1", "c2s.ic.gov"),
+                               ("us-isob-east-1", "sc2s.sgov.gov"), ("us-isof-south-1", "csp.hci.ic.gov")):
+            with self.subTest(region):
+                self.assertEqual(self.first_tunnel(AWS_REGION=region), f"sts.{region}.{domain}:443")
+                self.assertEqual(self.first_tunnel(AWS_REGION=region, **super().credentials()), f"backups.s3.{region}.{domain}:443")
+
+    def test_the_token_goes_to_sts_despite_an_s3_endpoint(self):
+        self.assertEqual(self.first_tunnel(AWS_ENDPOINT_URL_S3=self.environment["AWS_ENDPOINT_URL"]), "sts.us-east-1.amazonaws.com:443")
 
     def test_failures(self):
         self.refusals += [(400, "IDPCommunicationError"), (503, "ServiceUnavailable")]

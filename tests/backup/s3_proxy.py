@@ -21,7 +21,7 @@ class Exchange(BaseHTTPRequestHandler):
         with contextlib.suppress(OSError):  # the client may have given up
             type(self).script(self)
 
-    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = serve
+    do_CONNECT = do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = serve
 
     def read(self) -> bytes:
         return self.rfile.read(self.length)

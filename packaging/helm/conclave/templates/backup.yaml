@@ -94,7 +94,7 @@ serviceAccount: {{ quote . }}
 {{- define "conclave.backupEnv" }}
 {{- $s3 := .Values.backupJob.s3 | default dict -}}
 - {name: CONCLAVE_BACKUP_LOCATION, value: {{ include "conclave.text" (include "conclave.backupLocation" .) }}}
-{{- range $variable, $value := dict "AWS_ENDPOINT_URL" $s3.endpoint "AWS_REGION" $s3.region
+{{- range $variable, $value := dict "AWS_ENDPOINT_URL_S3" $s3.endpoint "AWS_REGION" $s3.region
       "CONCLAVE_BACKUP_S3_ADDRESSING" $s3.addressing "AWS_CA_BUNDLE" (and $s3.caSecret "/etc/conclave/s3-ca.crt") }}
 {{- if $value }}
 - {name: {{ $variable }}, value: {{ include "conclave.text" $value }}}
