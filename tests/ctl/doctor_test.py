@@ -88,7 +88,7 @@ class RealMembers(unittest.TestCase):
                 self.assertNotIn("history", doctor(cluster)["space"])
 
     def test_quota_alarm(self):
-        with Cluster(SERVER, 1, flags=states.QUOTA_FLAGS) as cluster:
+        with Cluster(SERVER, 1, flags=[*states.QUOTA_FLAGS, "--auto-compaction-before-quota=false"]) as cluster:
             (member,) = cluster
             states.exhaust_quota(member)
             report = doctor(cluster, code=1)

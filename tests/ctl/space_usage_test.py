@@ -207,8 +207,10 @@ class Bounds(UsageTest):
 
 
 class FullQuota(UsageTest):
+    flags = ("--auto-compaction-before-quota=false",)
+
     def fill(self, key_of):
-        self.start(*QUOTA_FLAGS)
+        self.start(*QUOTA_FLAGS, *self.flags)
         self.put_all(["config/a"], "v" * 2000)
         self.assertIsNone(self.finding(code=0))
         for number in range(500):
@@ -242,7 +244,7 @@ class FullQuota(UsageTest):
         eventually(lambda: not alarms(self.member), TIMEOUT, "NOSPACE clears")
 
     def test_etcd(self):
-        self.program = etcd_program()
+        self.program, self.flags = etcd_program(), ()
         self.fill(lambda _: "state/blob")
         self.assertRegex(self.finding()["finding"], r'^live data: .* \("state/" .*; history: not read$')
 
