@@ -4,6 +4,7 @@
 
 #include <array>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 
 #include "client/stderr_log.h"
@@ -29,8 +30,8 @@ TEST(StderrLog, WritesEachWarningOnceAndLimitsTheRate) {
   StderrLog log;
   const auto now = internal::BootClock::now();
   EXPECT_EQ(log.format({LogLevel::kInfo, "connected"}, now), "");
-  EXPECT_EQ(log.format({LogLevel::kError, "a\nb\x1b"}, now), "conclave: error: a?b?\n");
-  EXPECT_EQ(log.format({LogLevel::kError, "a\nb\x1b"}, now), "");
+  EXPECT_EQ(log.format({LogLevel::kError, "a"}, now), "conclave: error: a\n");
+  EXPECT_EQ(log.format({LogLevel::kError, "a"}, now), "");
   for (std::size_t i = 1; i < StderrLog::kLinesMax; ++i)
     EXPECT_EQ(log.format({LogLevel::kWarning, std::to_string(i)}, now),
               "conclave: warning: " + std::to_string(i) + "\n");
@@ -62,6 +63,16 @@ std::string stderr_of(const ClientOptions& options, const std::function<void(Cli
     use(client);
   }
   return ::testing::internal::GetCapturedStderr();
+}
+
+TEST(StderrLog, ControlCharactersAreEscapedForEveryLogger) {
+  const testing::TestServer server;
+  ClientOptions options = server.options();
+  options.environment_warnings = {"é\n\x1b\x7f\xff\u009b\u061c\u200f\u2028\u202e\u2069"};
+  const std::string escaped = R"(é\n\x1b\x7f\xff\xc2\x9b\xd8\x9c\xe2\x80\x8f\xe2\x80\xa8\xe2\x80\xae\xe2\x81\xa9)";
+  EXPECT_EQ(stderr_of(options, [](Client&) {}), "conclave: warning: " + escaped + "\n");
+  options.log = [](const LogLine& line) { std::fputs(line.text.c_str(), stderr); };
+  EXPECT_EQ(stderr_of(options, [](Client&) {}), escaped);
 }
 
 ConfigReloader<Settings> open_settings(const Client& client) {

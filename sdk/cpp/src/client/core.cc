@@ -16,6 +16,7 @@
 #include "client/secrets.h"
 #include "client/stderr_log.h"
 #include "codec/codec.h"
+#include "codec/utf8.h"
 #include "runtime/blocking.h"
 #include "runtime/inline_strand.h"
 #include "runtime/thread.h"
@@ -97,7 +98,7 @@ void Core::log(LogLevel level, std::string text) {
   if (!log_ || ended()) return;
   if (closed_ && text.find(closed_error().message) != text.npos) level = LogLevel::kInfo;  // canceled by close()
   if (level != LogLevel::kInfo) warned_ = true;
-  log_queue_->post([log = log_, line = LogLine{level, std::move(text)}] {
+  log_queue_->post([log = log_, line = LogLine{level, escape_controls(text)}] {
     try {
       log(line);
     } catch (...) {  // reporting it would call the same function again

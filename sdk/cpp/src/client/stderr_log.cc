@@ -3,7 +3,6 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <csignal>
 
@@ -35,13 +34,11 @@ std::string StderrLog::format(const LogLine& line, TimePoint now) {
     written_.clear();
     interval_end_ = now + kInterval;
   }
-  std::string text(truncate_utf8(line.text, kStderrTextMax));
+  const std::string text(truncate_utf8(line.text, kStderrTextMax));
   if (written_.size() > kLinesMax || !written_.insert(text).second) return {};
   if (written_.size() > kLinesMax)
     return "conclave: warning: omitting further warnings for up to " + std::to_string(kInterval.count()) +
            " s; set ClientOptions::log to receive all of them\n";
-  std::ranges::replace_if(
-      text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, '?');
   return (line.level == LogLevel::kError ? "conclave: error: " : "conclave: warning: ") + text + '\n';
 }
 

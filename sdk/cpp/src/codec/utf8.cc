@@ -28,6 +28,41 @@ std::size_t internal::utf8_prefix_length(std::string_view text) {
   return offset;
 }
 
+bool internal::is_control_character(std::string_view character) {
+  const auto within = [character](std::string_view first, std::string_view last) {
+    return character >= first && character <= last;
+  };
+  // UTF-8 sorts as the code points do.
+  return character < " " || within("\x7F", "\u009F") || character == "\u061C" || within("\u200E", "\u200F") ||
+         within("\u2028", "\u202E") || within("\u2066", "\u2069");
+}
+
+void internal::append_escaped(std::string& out, std::string_view bytes) {
+  constexpr std::string_view kHex = "0123456789abcdef";
+  for (const unsigned char byte : bytes) {
+    if (byte == '\n' || byte == '\r' || byte == '\t') {
+      out += byte == '\n' ? "\\n" : byte == '\r' ? "\\r" : "\\t";
+    } else {
+      out += {'\\', 'x', kHex[byte >> 4U], kHex[byte & 15U]};
+    }
+  }
+}
+
+std::string internal::escape_controls(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    const std::size_t length = utf8_character_length(text);
+    const std::string_view character = text.substr(0, std::max<std::size_t>(length, 1));
+    text.remove_prefix(character.size());
+    if (length == 0 || is_control_character(character)) {
+      append_escaped(out, character);
+    } else {
+      out += character;
+    }
+  }
+  return out;
+}
+
 bool is_utf8(std::string_view text) noexcept { return internal::utf8_prefix_length(text) == text.size(); }
 
 std::string_view truncate_utf8(std::string_view text, std::size_t bytes_max) noexcept {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <string_view>
 
 namespace conclave::inline v1::internal {
@@ -10,5 +11,10 @@ constexpr bool is_utf8_continuation(char c) { return (static_cast<unsigned char>
 // The length of the character at the start of `text`, or 0 if it is malformed, overlong or a surrogate.
 std::size_t utf8_character_length(std::string_view text);
 std::size_t utf8_prefix_length(std::string_view text);  // the offset of the first invalid byte, or the size
+
+// Whether one encoded character is a control character, a text direction control, or a line or paragraph separator.
+bool is_control_character(std::string_view character);
+void append_escaped(std::string& out, std::string_view bytes);  // each byte as \n, \r, \t or \xNN
+std::string escape_controls(std::string_view text);             // escapes those characters and invalid UTF-8
 
 }  // namespace conclave::inline v1::internal

@@ -7,21 +7,9 @@
 namespace conclave::inline v1::internal::config {
 namespace {
 
-void append_escaped(std::string& out, std::string_view bytes) {
-  constexpr std::string_view kHex = "0123456789abcdef";
-  for (const unsigned char byte : bytes) {
-    if (byte == '\n' || byte == '\r' || byte == '\t') {
-      out += byte == '\n' ? "\\n" : byte == '\r' ? "\\r" : "\\t";
-    } else {
-      out += {'\\', 'x', kHex[byte >> 4U], kHex[byte & 15U]};
-    }
-  }
-}
-
-// ASCII and Latin-1 control characters, the no-break space and the byte order mark.
+// Also the no-break space and the byte order mark.
 bool is_invisible(std::string_view character) {
-  return character < " " || character == "\x7F" || (character >= "\xC2\x80" && character <= "\xC2\xA0") ||
-         character == kByteOrderMark;
+  return is_control_character(character) || character == "\xC2\xA0" || character == kByteOrderMark;
 }
 
 void append_utf8(std::string& out, char32_t code_point) {

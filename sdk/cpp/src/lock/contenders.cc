@@ -5,6 +5,7 @@
 #include <ctime>
 
 #include "codec/json.h"
+#include "codec/utf8.h"
 #include "conclave/text.h"
 #include "runtime/host.h"
 #include "runtime/platform.h"
@@ -117,7 +118,7 @@ std::string quote_name(std::string_view text) {
     if (c == '"' || c == '\\') quoted += '\\';
     quoted += c;
   }
-  return quoted + (size < text.size() ? "\"..." : "\"");
+  return escape_controls(quoted) + (size < text.size() ? "\"..." : "\"");
 }
 
 }  // namespace internal

@@ -49,6 +49,7 @@ TEST(OwnerRecord, IgnoresWhatItDoesNotUnderstand) {
 
 TEST(OwnerRecord, IsEscapedAndTruncatedInMessages) {
   EXPECT_EQ(to_string(decode(R"({"host":"a\n\"b"})")), R"(host "a\x0a\"b" (key "l/2a"))");
+  EXPECT_EQ(to_string(decode(R"({"host":"\u009b\u202e"})")), R"(host "\xc2\x9b\xe2\x80\xae" (key "l/2a"))");
   EXPECT_EQ(internal::quote_name(std::string(199, 'x') + "\xc3\xa4"), '"' + std::string(199, 'x') + "\"...");
 }
 
