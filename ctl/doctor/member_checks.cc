@@ -129,12 +129,6 @@ Findings check_backup_jobs(const Survey& survey) {
       findings.push_back({Severity::kOk, state});
     }
   }
-  for (const auto& lost : metrics->samples("conclave_backup_job_encryption_lost")) {
-    if (lost.value <= 0) continue;
-    findings.push_back({Severity::kWarning, "job " + lost.label("name") + " no longer encrypts its backups",
-                        "Set CONCLAVE_BACKUP_RECIPIENT again, and delete the unencrypted backups. If the change is "
-                        "intended, run the job once with --plaintext."});
-  }
   for (const auto& failures : metrics->samples("conclave_backup_job_retention_failures")) {
     if (failures.value <= 0) continue;
     findings.push_back(

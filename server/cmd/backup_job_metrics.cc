@@ -11,7 +11,6 @@ constexpr int64_t kBackupJobBytesMax = int64_t{4} << 20;
 struct BackupJobState {
   int64_t last_success = 0;
   int64_t interval = 0;
-  int64_t encryption_lost = 0;
   int64_t retention_failures = 0;
 };
 
@@ -40,9 +39,9 @@ std::vector<metrics::Sample> sample_backup_jobs(member::Member& member, int64_t 
     BackupJobState state;
     fields >> magic >> format >> state.last_success >> state.interval;
     if (!fields || magic != "conclave-backup-job" || !is_backup_job_name(name)) continue;
-    // Jobs of 0.4.0 omit the last two fields, which then stay zero.
+    // Jobs of 0.4.0 omit the last field, which then stays zero.
     if (std::string skipped; format == 1)
-      fields >> skipped >> skipped >> skipped >> skipped >> state.encryption_lost >> state.retention_failures;
+      fields >> skipped >> skipped >> skipped >> skipped >> skipped >> state.retention_failures;
     samples.push_back({{{"name", name}}, static_cast<double>(state.*field)});
   }
   return samples;
@@ -57,9 +56,6 @@ void add_backup_job_metrics(metrics::Registry& registry, member::Member& member)
   registry.gauges("conclave_backup_job_interval_seconds",
                   "Expected time between the backups of a conclavectl backup job.",
                   [&member] { return sample_backup_jobs(member, &BackupJobState::interval); });
-  registry.gauges("conclave_backup_job_encryption_lost",
-                  "1 if a conclavectl backup job encrypted earlier backups, but not its last one.",
-                  [&member] { return sample_backup_jobs(member, &BackupJobState::encryption_lost); });
   registry.gauges("conclave_backup_job_retention_failures",
                   "Consecutive runs of a conclavectl backup job in which retention failed or was suspended.",
                   [&member] { return sample_backup_jobs(member, &BackupJobState::retention_failures); });

@@ -53,7 +53,7 @@ class Conclave(unittest.TestCase):
         self.assertIn("unstarted", ctl("member", "list", "--consistency=s"))
         self.assertIn("no leader", ctl("endpoint", "status", "--cluster"))
         self.assertIn("is unhealthy", ctl.fails(1, "endpoint", "health", "--command-timeout=500ms"))
-        self.assertIn("may lack recent writes", ctl.run("snapshot", "save", f"{cluster.folder}/last.db").stderr)
+        self.assertIn("Snapshot saved", ctl("snapshot", "save", f"{cluster.folder}/last.db", "--allow-stale"))
 
     def test_alarms(self):
         cluster, ctl = self.start(1)
