@@ -88,7 +88,7 @@ class Once : public testing::Test {
 
 TEST(OnceDisabled, NothingIsRegisteredOrWritten) {
   Machine machine;
-  EXPECT_THAT(machine.run(change_of_clients(ClientChange::REGISTER)), HasSubstr(once::kErrorNotEnabled));
+  EXPECT_THAT(machine.run(change_of_clients(ClientChange::REGISTER)), HasSubstr(once::kErrorUnknownClient));
   const auto identity = once::test::identity(once::encode({1, 0}), 1);
   EXPECT_THAT(machine.run(once::test::identified(identity, Machine::command(put("a")))), StartsWith("error 9"));
   EXPECT_TRUE(machine.content->rows.empty());

@@ -141,13 +141,16 @@ TEST_F(ConfigFile, HonoursTheTlsKeysOfOlderSampleFiles) {
   const std::string peer = "peer-transport-security:\n  ";
   EXPECT_FALSE(
       options({with(peer + "ca-file:\n  peer-client-cert-auth: false\nlog-output: default")}).peer_client_cert_auth);
+  const std::string secure =
+      "listen-peer-urls: https://[::1]:1\npeer-cert-file: a\npeer-key-file: b\n"
+      "listen-client-urls: https://[::1]:2\nauto-tls: true\n" +
+      peer + "ca-file: p\n  ";
   const Parsed old =
-      parse({with(peer + "ca-file: p\n  peer-client-cert-auth: true\nclient-transport-security: {ca-file: c}")})
-          .value();
+      parse({with(secure + "peer-client-cert-auth: true\nclient-transport-security: {ca-file: c}")}).value();
   EXPECT_TRUE(old.options.peer_client_cert_auth);
   EXPECT_EQ(old.options.peer_trusted_ca_file + old.options.trusted_ca_file, "pc");
   EXPECT_THAT(old.warnings, testing::Contains(HasSubstr("is applied as")).Times(3));
-  EXPECT_TRUE(parse({with(peer + "client-cert-auth: true\n  peer-client-cert-auth: false")})
+  EXPECT_TRUE(parse({with(secure + "client-cert-auth: true\n  peer-client-cert-auth: false")})
                   .value()
                   .options.peer_client_cert_auth);
   EXPECT_THAT(refusal({with(peer + "client-cert-auth: false\n  peer-client-cert-auth: true")}), HasSubstr("conflicts"));
