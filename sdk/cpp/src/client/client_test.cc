@@ -56,6 +56,7 @@ TEST(ClientOptions, NamesTheCulprit) {
   expect_refused({.endpoints = {"http://a:1"}, .user = "root"}, "password");
   expect_refused({.endpoints = {"http://a:1"}, .password = "secret"}, "user");
   expect_refused({.endpoints = {"http://a:1"}, .user = "root", .password_file = "/nowhere/pw"}, "/nowhere/pw");
+  expect_refused({.endpoints = {"http://a:1"}, .user = "root", .password_file = "/dev/zero"}, "exceeds the limit");
   EXPECT_TRUE(Client::open({.endpoints = {"http://[::1]:2379", "http://example"}}));
 }
 

@@ -1,8 +1,8 @@
 #include "client/secrets.h"
 
+#include <array>
 #include <cerrno>
 #include <fstream>
-#include <iterator>
 #include <utility>
 
 #include "runtime/classic_locale.h"
@@ -15,13 +15,19 @@ namespace conclave::inline v1::internal {
 namespace {
 
 constexpr std::chrono::seconds kLookEvery{2};
+constexpr std::size_t kSecretFileBytesMax = 4 << 20;
 
 Status read(const char* option, const std::string& path, std::string& into) {
   if (path.empty()) return {};
   errno = 0;
   std::ifstream file(path, std::ios::binary);
-  std::string text{std::istreambuf_iterator<char>(file), {}};
-  if (file && !text.empty()) {
+  std::string text;
+  for (std::array<char, 4096> piece{}; file && text.size() <= kSecretFileBytesMax;) {
+    text.append(piece.data(), static_cast<std::size_t>(file.read(piece.data(), piece.size()).gcount()));
+  }
+  if (text.size() > kSecretFileBytesMax)
+    return fail(Code::kInvalidArgument, std::string(option) + ": " + path + " exceeds the limit of 4 MiB");
+  if (!file.bad() && !text.empty()) {
     into = std::move(text);
     return {};
   }
