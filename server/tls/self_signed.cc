@@ -9,7 +9,6 @@
 
 #include <cerrno>
 #include <cstring>
-#include <ctime>
 #include <memory>
 
 #include "base/log.h"
@@ -87,7 +86,8 @@ std::string names_of(const std::vector<std::string>& hosts) {
 // False for a file that cannot be read or parsed, which Tls reports.
 bool expires_within_a_day(const std::string& cert_file) {
   const auto chain = parse_certificates(read_tls_file(cert_file).value_or(""));
-  return chain && unix_seconds(*X509_get0_notAfter(chain->front().get())) < std::time(nullptr) + kDaySeconds;
+  int days = 0;
+  return chain && ASN1_TIME_diff(&days, nullptr, nullptr, X509_get0_notAfter(chain->front().get())) == 1 && days < 1;
 }
 
 Result<PrivateKey> load_or_generate_key(const SelfSigned& files) {
