@@ -44,6 +44,6 @@ def run(args: argparse.Namespace, report: Report) -> None:
             numbers = range(first, min(keys, first + KEYS_PER_TRANSACTION))
             member.call("kv/txn", success=[{"request_put": {"key": b64(f"{n:07}/key"), "value": VALUE}} for n in numbers])
         assert scan(args.ctl, member, report, "live")["keys"] == keys
-        subprocess.run([args.ctl, f"--endpoints=127.0.0.1:{member.port}", "del", "", "--prefix", "--batch-size=10000"],
+        subprocess.run([args.ctl, f"--endpoints=127.0.0.1:{member.port}", "del", "", "--prefix", "--yes", "--batch-size=10000"],
                        stdout=subprocess.DEVNULL, stdin=subprocess.DEVNULL, check=True)
         assert scan(args.ctl, member, report, "deleted")["history_versions"] == keys

@@ -38,7 +38,10 @@ def exhaust_quota(server: Server) -> None:
 
 
 def free_quota(server: Server) -> None:
-    """Deletes and compacts what exhaust_quota() wrote, and waits until the alarm has cleared itself."""
+    """Deletes and compacts what exhaust_quota() wrote, and waits until the alarm has cleared itself.
+
+    The member needs --auto-compaction-before-quota=false, or it may compact first.
+    """
     _, deleted = server.post("/v3/kv/deleterange", {"key": b64("fill/"), "range_end": b64("fill0")}, timeout=15)
     request = {"revision": deleted["header"]["revision"], "physical": True}
     code, response = server.post("/v3/kv/compaction", request, timeout=15)

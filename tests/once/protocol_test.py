@@ -122,7 +122,7 @@ class OverJson(unittest.TestCase):
         self.assertEqual(version(self.server, "k"), 1)
 
     def test_an_exhausted_quota(self):
-        client = self.start(*states.QUOTA_FLAGS)
+        client = self.start(*states.QUOTA_FLAGS, "--auto-compaction-before-quota=false")
         applied = client.write(1, put("k", "x" * 60_000))
         states.exhaust_quota(self.server)
         self.assertEqual([kind for _, kind in states.alarms(self.server)], ["NOSPACE"])

@@ -118,7 +118,7 @@ class Metrics(Case):
         self.assertEqual([line["lease"] for line in logged(server, "lease expired")], [2])
 
     def test_alarms_health_compaction_and_defragmentation(self):
-        server = self.server(*QUOTA_FLAGS)
+        server = self.server(*QUOTA_FLAGS, "--auto-compaction-before-quota=false")
         member = hex_id(self.call(server, "maintenance/status")["header"]["member_id"])
         compaction = "etcd_debugging_mvcc_db_compaction_"
 

@@ -219,7 +219,7 @@ class SideJobs(unittest.TestCase):
 
 class Quota(unittest.TestCase):
     def test_the_alarm_clears_when_space_is_freed(self):
-        with Cluster(PROGRAM, flags=states.QUOTA_FLAGS) as cluster:
+        with Cluster(PROGRAM, flags=[*states.QUOTA_FLAGS, "--auto-compaction-before-quota=false"]) as cluster:
             member = cluster.followers()[0]
             states.exhaust_quota(member)
             self.assertIn((member.member_id, "NOSPACE"), alarms(member))
