@@ -36,9 +36,10 @@ Result<bool> HistoryScan::advance(mvcc::Reader& reader, int64_t wanted_bytes) {
   return events_.empty() && (reclaimable_bytes() >= wanted_bytes || loaded_revision_ >= reader.at().revision);
 }
 
-int64_t HistoryScan::revision_reclaiming(int64_t bytes) const {
+HistoryScan::Mark HistoryScan::revision_reclaiming(int64_t bytes) const {
   const auto mark = std::ranges::lower_bound(marks_, reclaimed_bytes_ + bytes, {}, &Mark::bytes);
-  return mark == marks_.end() ? position_.revision : mark->revision;
+  const Mark& found = mark == marks_.end() ? position_ : *mark;
+  return {found.revision, found.bytes - reclaimed_bytes_};
 }
 
 void HistoryScan::skip_compacted(int64_t compacted) {

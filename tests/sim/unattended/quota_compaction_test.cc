@@ -62,6 +62,17 @@ class QuotaCompaction : public testing::Test {
   int64_t fewest_kept_ = INT64_MAX;
 };
 
+TEST_F(QuotaCompaction, KeepsALargeDeleteUntilItsSpaceIsNeeded) {
+  begin(1);
+  fill_with_live_keys(77);
+  scenario_->must(node_, command::erase("live/", "live0"));
+  ASSERT_TRUE(overwrite(kPutsPerQuota / 25));
+  scenario_->run_for(seconds(5));
+  EXPECT_EQ(compacted(), -1);
+  ASSERT_TRUE(overwrite(kPutsPerQuota / 3));
+  EXPECT_LT(used_percent(), 75);
+}
+
 TEST_F(QuotaCompaction, KeepsRecentHistoryAcrossAFailover) {
   begin(3);
   ASSERT_TRUE(overwrite(kPutsPerQuota * 6 / 10));
