@@ -121,7 +121,7 @@ class Applier {
     int64_t repeats = 0;
   };
   OnceStats once_stats() const;
-  uint64_t recovery_term() const;  // likewise
+  uint64_t recovery_term() const;  // see Members
 
  private:
   struct State;

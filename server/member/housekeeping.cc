@@ -60,6 +60,7 @@ void MemberOf::announce() {
     }
   }
   announcing_ = true;
+  once_->create_table([](const Result<apply::Message>&) {});  // so a new cluster also has it after a rollback
   conclavepb::Entry command;
   command.set_internal(true);
   auto& attributes = *command.mutable_member_attributes();

@@ -26,14 +26,19 @@ void OnceProposer::propose(conclavepb::Entry command, Done done, Wanted wanted) 
     command.mutable_client_change()->set_random(random_.next());
   }
   if (applier_.once_stats().table.enabled) return propose_(std::move(command), std::move(done), std::move(wanted));
-  conclavepb::Entry creation;  // has no effect if the table exists by then
-  creation.set_internal(true);
-  creation.mutable_client_change()->set_kind(ClientChange::ENABLE);
   auto created = [this, command = std::move(command), done = std::move(done), wanted](Result<apply::Message> applied) {
     if (!applied) return done(std::move(applied));
     propose_(command, done, wanted);
   };
-  propose_(std::move(creation), std::move(created), std::move(wanted));
+  create_table(std::move(created), std::move(wanted));
+}
+
+void OnceProposer::create_table(Done done, Wanted wanted) const {
+  if (applier_.once_stats().table.enabled) return done(apply::Message{});
+  conclavepb::Entry creation;  // has no effect if the table exists by then
+  creation.set_internal(true);
+  creation.mutable_client_change()->set_kind(ClientChange::ENABLE);
+  propose_(std::move(creation), std::move(done), std::move(wanted));
 }
 
 void OnceProposer::refuse_unless_repeat(const conclavepb::Entry& write, Done done,

@@ -13,6 +13,7 @@ history of all clients is what a single correct store could have answered (tests
 """
 import filecmp, os, random, signal, sys, time
 
+from accounts import call
 from cluster import Cluster, eventually, spread
 from cluster_kill_test import read_back
 from history import History, checker_of
@@ -188,6 +189,17 @@ def three_members(old, new, rounds, choose, checker):
     print(f"three members: {upgrade.summary()}: ok", flush=True)
 
 
+def new_cluster_rolled_back(old, new):
+    """It has exactly-once writes, although no client used them before the rollback."""
+    with Cluster(new, 1) as cluster:
+        (member,) = cluster
+        member.put("k", "v")
+        assert member.kill(signal.SIGTERM) == 0, member.fate()
+        member.program = old
+        member.start()
+        assert call(member, "once/register")["client"]
+
+
 def main():
     if not 3 <= len(sys.argv) <= 5:
         sys.exit(__doc__)
@@ -205,6 +217,7 @@ def main():
     print(f"{kind}, seed {seed}", flush=True)
     random.seed(seed)
     choose, checker = random.Random(seed), checker_of(new)
+    new_cluster_rolled_back(old, new)
     one_member(old, new, rounds, choose, checker)
     three_members(old, new, rounds, choose, checker)
 
