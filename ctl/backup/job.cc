@@ -50,14 +50,23 @@ std::chrono::seconds usual_spacing(std::vector<StoredBackup> backups) {
   return gaps[3 * gaps.size() / 4];
 }
 
-// Any backup counts, because a data loss erases the job's record, and a restore changes the cluster ID.
-void require_no_encrypted_backups(Store& store) {
-  for (const StoredBackup& backup : store.list("")) {
-    if (backup.name.encrypted)
-      throw Failure(Exit::kBadArguments,
-                    "cannot save an unencrypted backup in a location that has encrypted ones, such as " +
-                        backup.name.text() + "; set --recipient or CONCLAVE_BACKUP_RECIPIENT, or pass --plaintext");
+// The record alone is not enough, because a data loss erases it. Nor is the location, which may be an unmounted volume.
+void require_no_earlier_encryption(const JobRecord& record, Store& store) {
+  const auto refusal = [](Exit code, const std::string& cause) {
+    return Failure(code, "cannot save an unencrypted backup " + cause +
+                             "; set --recipient or CONCLAVE_BACKUP_RECIPIENT, or pass --plaintext");
+  };
+  std::vector<StoredBackup> backups;
+  try {
+    backups = store.list("");
+  } catch (const Failure& failure) {
+    throw refusal(failure.code(), std::string("without checking for encrypted ones: ") + failure.what());
   }
+  for (const StoredBackup& backup : backups) {
+    if (backup.name.encrypted)
+      throw refusal(Exit::kBadArguments, "in a location that has encrypted ones, such as " + backup.name.text());
+  }
+  if (record.recipients != digest_of({})) throw refusal(Exit::kBadArguments, "after this job's last one was encrypted");
 }
 
 }  // namespace
@@ -78,7 +87,7 @@ void Job::run_once() {
     });
   });
   const std::string discard_error = error_of([&] { store_.discard_abandoned(hex_id(sources.cluster_id)); });
-  if (options_.recipients.empty() && !options_.plaintext_intended) require_no_encrypted_backups(store_);
+  if (options_.recipients.empty() && !options_.plaintext_intended) require_no_earlier_encryption(before, store_);
 
   const std::string origin = join({options_.origin_label, options_.name, before.id}, "_");
   const StoredBackup backup =

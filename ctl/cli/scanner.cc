@@ -55,7 +55,11 @@ ScannedWords scan_words(const std::vector<Option>& options, const std::vector<st
   }
   for (const Option& option : options) {
     const auto& values = app.get_option("--" + option.name)->results();
-    if (!values.empty()) scanned.values[option.name] = values;
+    if (values.empty()) continue;
+    scanned.values[option.name] = values;
+    // CLI11 reads "--yes=$UNSET" as true.
+    if (option.value.empty() && std::ranges::contains(words, "--" + option.name + "="))
+      scanned.error = "--" + option.name + "= has an empty value; expected true or false";
   }
   scanned.rest = app.remaining();
   return scanned;

@@ -54,8 +54,9 @@ SnapshotSource snapshot_source(Context& context, const Arguments& arguments) {
   const auto& status = statuses[best];
   if (status) return {endpoints[best], number(status->header.revision)};
   const conclave::Error& error = status.error();
-  if (allow_stale || (exit_code(error) != Exit::kBadConnection && error.code != conclave::Code::kDataLoss))
-    throw conclave::Exception(error);
+  const bool unconfirmed = exit_code(error) == Exit::kBadConnection || error.code == conclave::Code::kDataLoss ||
+                           error.detail.cause == conclave::ErrorCause::kMemberCannotServe;  // such as a learner
+  if (allow_stale || !unconfirmed) throw conclave::Exception(error);
   throw Failure(exit_code(error), "no endpoint confirmed that its data is current: " + describe(error) +
                                       "; to save a member's state regardless, pass --allow-stale");
 }

@@ -222,6 +222,11 @@ class LostRecipient(BackupCase):
         self.assert_refused(self.client([self.member], CONCLAVE_BACKUP_RECIPIENT=""))
         self.assertRegex(self.save("--recipient", self.key), r"\.age$")
 
+    def test_a_location_that_is_not_mounted(self):
+        self.location.rename(self.location.with_name("unmounted"))
+        self.assertIn("last one was encrypted", self.ctl.fails(128, "backup", "run"))
+        self.assertFalse(self.location.exists())
+
     def test_a_lost_record(self):
         self.ctl("del", "__backups/default")
         self.assert_refused(self.ctl)

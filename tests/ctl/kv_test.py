@@ -79,6 +79,13 @@ class DeleteEverything(ClusterTest):
                 self.assertEqual(self.ctl("get", "app"), "app\nv\n")
                 self.assertEqual(self.ctl("del", *arguments, "--yes"), "1\n")
 
+    def test_an_empty_value_turns_no_option_on(self):
+        self.ctl("put", "app", "v")
+        for arguments in (["", "--prefix", "--yes="], ["a", "--from-key="], ["--prefix=", "a"]):
+            self.assertIn("= has an empty value", self.ctl.fails(128, "del", *arguments))
+        self.assertEqual(self.ctl("get", "app"), "app\nv\n")
+        self.ctl("del", "app")
+
     def test_in_a_transaction(self):
         for keys in ('"" --prefix', '"" --from-key', '"" z', r'"" "\x00"', r'"\x00" "\x00"', r'"\x00" --from-key'):
             with self.subTest(keys):
