@@ -79,6 +79,13 @@ class Scripts(unittest.TestCase):
         shutil.rmtree(self.first.data)
         self.assertEqual(self.start_member(self.first, "--no-such-flag", "no-such-flag"), [])
 
+    def test_a_command_that_starts_no_member_is_not_recorded_as_a_bootstrap(self):
+        records = Path(self.cluster.folder, "records")
+        for arguments in ("--version", "--help", "check"):
+            self.shell(f"BOOTSTRAP_RECORDS={records} ETCD_INITIAL_CLUSTER= ETCD_NAME=new ETCD_DATA_DIR={self.volumes}/new "
+                       f"conclave-compose-member {arguments}")
+        self.assertEqual(os.listdir(records), [])
+
     def test_tokens_rise_when_one_file_is_restored_twice(self):
         for _ in range(2):
             self.stop()

@@ -159,6 +159,14 @@ class Chart(unittest.TestCase):
         self.assertLessEqual({"--s3-sse=aws:kms", "--s3-sse-kms-key=alias/a"}, set(job["args"]))
         self.assertEqual(resolve(job, {"namespace": "shop"}, {})[1]["CONCLAVE_BACKUP_ORIGIN"], "conclave.shop")
 
+    def test_the_s3_endpoint_is_not_the_sts_endpoint(self):
+        values = "backupJob.claim=,backupJob.s3.url=s3://a/b,backupJob.serviceAccountName=a,backupJob.s3.endpoint=https://s3.example"
+        pods = self.pods("--set", f"{values},recovery=true")
+        for name in ("conclave-backup", "conclave"):
+            variables = pods[name]["spec"]["containers"][0]["env"]
+            self.assertEqual([one for one in variables if one["name"].startswith("AWS_ENDPOINT_URL")],
+                             [{"name": "AWS_ENDPOINT_URL_S3", "value": "https://s3.example"}])
+
     def test_network_policies(self):
         def sources(*options):
             found = {}
