@@ -28,7 +28,7 @@ class Conclave(unittest.TestCase):
         second.initial = re.search(r'ETCD_INITIAL_CLUSTER="(.*)"', added.stdout)[1]
         second.start(wait=False)
         eventually(lambda: re.search("not supported for learner.*--allow-stale", Ctl([second]).run(
-            "snapshot", "save", f"{cluster.folder}/learner.db").stderr), 60, "the learner refuses a snapshot")
+            "snapshot", "save", f"{cluster.folder}/learner.db", code=None).stderr), 60, "the learner refuses a snapshot")
         self.assertIn("promoted in", eventually(lambda: ctl("member", "promote", new), 60, "promotion"))
         listed = f"{new}, started, {second.name}, {second.peer_url}, {url(second)}, false\n"
         eventually(lambda: listed in ctl("member", "list"), 60, "the new member's attributes")

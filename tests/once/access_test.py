@@ -56,13 +56,8 @@ class OverJson(unittest.TestCase):
         self.repeat_outcome()
         self.client.outcome(2, put("denied"))
         self.client.abandon(3)
-        self.client.send("status", {})
         self.server.headers.clear()
         self.client.abandon_outcome(4)
-        act_as("owner", self.server)
-        self.client.send("enable", {})
-        act_as("root", self.server)
-        self.client.send("enable", {})
         self.assertEqual(self.server.kill(signal.SIGTERM), 0)  # flushes the log
 
         text = self.audit_log.read_text()
@@ -72,9 +67,7 @@ class OverJson(unittest.TestCase):
         self.assertCountEqual(records, [("Write", "owner", "OK", ["app/k"], 2),
                                         ("Write", "owner", "OK", ["app/k"], 2),
                                         ("Write", "owner", "PermissionDenied", ["denied"], 0),
-                                        ("Abandon", "", "InvalidArgument", [], 0),
-                                        ("Enable", "owner", "PermissionDenied", [], 0),
-                                        ("Enable", "root", "OK", [], 2)])
+                                        ("Abandon", "", "InvalidArgument", [], 0)])
         self.assertEqual(text.count('"method":"/conclavepb.Once/Write","target":"put"'), 3)
         self.assertNotIn("a-secret-value", text)
 

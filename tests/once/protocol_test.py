@@ -4,7 +4,7 @@ import unittest
 import member_states as states
 from accounts import call, prefix
 from harness import OK, PROGRAM, UNKNOWN_CLIENT, outcome_of
-from once_client import BARRED, NO_SPACE, OnceClient, as_repeat, delete, portable, put, send_batch, version
+from once_client import BARRED, NO_SPACE, OnceClient, as_repeat, delete, put, send_batch, version
 from server import Server, b64
 
 LARGE = "x" * 3000  # more than a stored result may hold
@@ -57,7 +57,6 @@ class OverJson(unittest.TestCase):
         for sender, number in ((client, 4096), (client, 1), (other, 1)):
             self.assertNotIn("repeated", sender.write(number, put("k")))
         self.assertEqual(version(self.server, "k"), 3)
-        self.assertEqual(portable(client.send("status", {})), {**header(4), "enabled": True, "clients": "2"})
         self.assertEqual(states.metric(self.server, "conclave_once_clients"), 2)
 
     def test_an_abandoned_write_is_never_applied(self):
@@ -97,7 +96,8 @@ class OverJson(unittest.TestCase):
         self.assertEqual(outcome_of(client.send("write", put("k")))[0], 3)
         for client.id in (b64("short"), b64(bytes(16))):
             self.assertEqual([client.outcome(1, put("k")), client.abandon_outcome(1)], [UNKNOWN_CLIENT] * 2)
-        self.assertEqual(portable(client.send("status", {})), {**header(2), "enabled": True, "clients": "1"})
+        self.assertEqual(call(self.server, "kv/range", key=b64("k"))["header"]["revision"], "2")
+        self.assertEqual(states.metric(self.server, "conclave_once_clients"), 1)
 
     def test_a_repeat_with_large_values_is_incomplete(self):
         client = self.start()

@@ -266,6 +266,7 @@ class Quota : public testing::Test {
   void SetUp() override {
     auto options = default_options();
     options.quota_bytes = 256 << 10;
+    options.compact_before_quota = false;  // QuotaCompaction covers the default
     ASSERT_TRUE(sim_.open(options));
     ASSERT_TRUE(becomes_ready(sim_));
     service_.emplace(sim_);

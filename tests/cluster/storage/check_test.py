@@ -39,7 +39,8 @@ class Check(unittest.TestCase):
                               f"--backup-dir={self.directory}/backups"]
         with socket.create_server(("127.0.0.1", self.server.port)), socket.create_server(("127.0.0.1", self.server.peer_port)):
             self.assertEqual(self.check(0), "the configuration is valid\n")
-            self.check(0, "--auto-tls", "--peer-auto-tls", "--cert-file=", "--key-file=", "--peer-cert-file=", "--peer-key-file=")
+            self.check(0, "--auto-tls", "--peer-auto-tls", "--cert-file=", "--key-file=", "--peer-cert-file=", "--peer-key-file=",
+                       "--peer-trusted-ca-file=", "--peer-client-cert-auth=false")
         self.server.start()
 
     def test_refuses_what_a_start_refuses(self):

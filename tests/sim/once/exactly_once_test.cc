@@ -1,5 +1,5 @@
 // Exactly-once writes need no setup, and identities survive what they should.
-#include <gmock/gmock.h>
+#include <gtest/gtest.h>
 
 #include "once/entries_test.h"
 #include "once/identity.h"
@@ -12,7 +12,6 @@ namespace {
 using conclavepb::ClientChange;
 using once::test::change_of_clients;
 using std::chrono::seconds;
-using testing::HasSubstr;
 
 Result<apply::Message> once_call(Scenario& scenario, size_t node, conclavepb::Entry entry) {
   const auto response = scenario.ask(node, std::move(entry));
