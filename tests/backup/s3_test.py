@@ -40,6 +40,7 @@ class AnyServer:
         self.prefix = self.scratch.name
         self.environment |= self.s3.environment | {"CONCLAVE_BACKUP_LOCATION": f"s3://{self.s3.bucket}/{self.prefix}"}
         self.ctl = self.client([large])
+        self.ctl("del", "--prefix", "__backups/")  # the job records of earlier tests
 
     def fault(self, pattern, action, times=1):
         """Returns the option for a proxy that applies `action` to the first matching requests."""
@@ -89,6 +90,7 @@ class AnyServer:
         libraries = str(Path(shutil.which("minio")).parents[1] / "lib")  # programs.txt selects the version
         self.environment |= {"LD_LIBRARY_PATH": libraries, "CONCLAVE_BACKUP_LOCATION": f"s3://{self.s3.bucket}/{self.prefix}/a+b"}
         self.ctl = self.client([large])
+        self.ctl("del", "--prefix", "__backups/")  # the job records of earlier tests
         self.assertIn(f"{libraries}/libcurl.so", subprocess.check_output(["ldd", CTL], env=self.ctl.env, text=True))
         self.fetch(self.save())
 
