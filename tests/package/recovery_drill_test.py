@@ -92,6 +92,7 @@ class Drill:
         self.expected = content(self.source)
         ids = {m.get("name"): int(m["ID"]) for m in accounts.call(self.source, "cluster/member/list")["members"]}
         self.placeholders = {"HOST:2379": f"127.0.0.1:{self.source.port}", " ID": f" {ids.get('c', 0):x}",
+                             "HOST1:2379,HOST2:2379,HOST3:2379": ",".join(f"127.0.0.1:{host.port}" for host in self.hosts),
                              "http://c.example:2380": self.victim.peer_url}
         # An open file shows whether it was deleted, wherever it has been moved.
         self.precious = [stack.enter_context(path.open("rb")) for host in self.hosts
