@@ -1,5 +1,7 @@
 #include "cmd/tls_setup.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <functional>
 #include <limits>
@@ -28,7 +30,9 @@ Status use_self_signed(const config::Options& from, const std::string& port, Url
   const auto generate = std::bind_front(http::self_signed, from.data_dir + "/fixtures/" + port, hosts,
                                         static_cast<int>(from.self_signed_cert_years));
   TRY_ASSIGN(auto made, generate());
-  to.before_reload = [generate, failing = false]() mutable {
+  to.before_reload = [generate, made, failing = false]() mutable {
+    // Files that were moved or deleted, perhaps with the data directory, are not created again.
+    if (::access(made.cert_file.c_str(), R_OK) != 0 || ::access(made.key_file.c_str(), R_OK) != 0) return;
     const auto renewed = generate();
     if (!std::exchange(failing, !renewed) && failing) {
       log_error("cannot renew the self-signed certificate; retrying", {{"error", renewed.error().message}});

@@ -99,6 +99,11 @@ def with_auto_tls(program):
                        30, "the certificate is renewed")
             eventually(lambda: etcdctl(server, "get", "k", files=["--cacert", cert]).stdout == b"k\nv\n",
                        30, "the renewed certificate is served")
+
+        since = len(server.log())
+        os.rename(f"{server.folder}/data/fixtures", f"{server.folder}/moved")
+        server.await_log("the new TLS files cannot be used", since)
+        assert not os.path.exists(f"{server.folder}/data/fixtures")
     print("auto-tls: made once, kept, and renewed on its last day")
 
 
