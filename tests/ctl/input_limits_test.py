@@ -37,15 +37,16 @@ class InputLimits(ClusterTest):
         self.assertEqual(self.ctl("get", "endless"), "")
 
     def test_endless_escapes(self):
-        self.assertEqual(self.refused(["txn"], b'\nput endless "', b"\\"),
-                         (f"Error: the transaction exceeds the limit of {17 * MIB} bytes", 34))
+        for escapes, length in ((rb"\\", 2), (rb"\x01\001\u0001\n", 4)):  # their average length
+            self.assertEqual(self.refused(["txn"], b'\nput endless "', escapes),
+                             (f"Error: the transaction exceeds the limit of {17 * MIB} bytes", 17 * length))
 
     def test_the_largest_write_fits_in_every_encoding(self):
         size = 16 * MIB - 1024
-        value = "\x01" * size
+        value = "\x01\x01fourteen bytes" * (size // 16)  # with its escapes, longer than either limit
         encoded = base64.b64encode(value.encode()).decode()
         for arguments, text in ((["put", "large"], value),
-                                (["txn"], '\nput large "' + r"\x01\001" * (size // 2) + '"\n\n\n'),
+                                (["txn"], '\nput large "' + r"\x01\001fourteen bytes" * (size // 16) + '"\n\n\n'),
                                 (["import"], json.dumps({"key": "large", "value": value})),
                                 (["import"], json.dumps({"key": "large", "value_base64": encoded}))):
             self.ctl(*arguments, stdin=text)
