@@ -69,11 +69,13 @@ void IoThread::start() {
 }
 
 void IoThread::begin_stop() {
-  asio::post(context_, [this] {
-    stopping_ = true;
-    const auto open = connections_;
-    for (const auto& connection : open) connection->begin_stop();
-  });
+  asio::post(context_, [this] { drain_connections(); });
+}
+
+void IoThread::drain_connections() {
+  if (std::exchange(stopping_, true)) return;
+  const auto open = connections_;
+  for (const auto& connection : open) connection->begin_stop();
 }
 
 void IoThread::join() {
@@ -86,8 +88,9 @@ void IoThread::join() {
   };
   if (thread_.joinable()) {
     asio::post(context_, [this, close_all] {
-      // Writes the responses that were queued before this call, however late the thread is.
+      // Writes the responses that were queued before this call and ends the streams, however late the threads are.
       read_letters();
+      drain_connections();
       for (size_t passes = woken_.size() / kStreamConnectionsPerPass + 1; passes > 0; --passes) settle();
       close_all();
     });

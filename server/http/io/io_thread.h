@@ -119,6 +119,7 @@ class IoThread {
   void sweep();
   void look_for_leader(Clock::time_point now);
   void arm_sweep();
+  void drain_connections();
 
   Shared& shared_;
   const size_t index_;

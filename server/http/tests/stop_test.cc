@@ -76,5 +76,24 @@ TEST_F(StopTest, QueuedResponsesAreSentWhenTheIoThreadIsLate) {
   EXPECT_EQ(grpc.finish(txn).message(), "etcdserver: too late");
 }
 
+TEST_F(StopTest, StreamsGetTheirStatusWhenTheIoThreadIsLate) {
+  std::atomic<bool> stall = false;
+  start({.has_leader =
+             [&stall] {
+               if (stall.exchange(false)) std::this_thread::sleep_for(200ms);
+               return true;
+             },
+         .leaderless_max = 20ms});
+  test::GrpcClient client(url_);
+  etcdserverpb::WatchRequest request;
+  request.mutable_create_request()->set_key("a");
+  const int32_t watch = client.begin(test::kWatch, test::framed(request), /*end=*/false);
+  ASSERT_TRUE(client.has_messages(watch, 1));
+  stall = true;
+  while (stall) std::this_thread::yield();
+  server_->stop(1ms);
+  EXPECT_EQ(client.finish(watch).message(), "etcdserver: server stopped");
+}
+
 }  // namespace
 }  // namespace http
