@@ -26,7 +26,7 @@ Result<bool> HistoryScan::advance(mvcc::Reader& reader, int64_t wanted_bytes) {
     bytes += read;
     events_.pop_front();
     if (!events_.empty() && events_.front().kv->mod_revision == position_.revision) continue;
-    const int64_t marked = marks_.empty() ? reclaimed_bytes_ : marks_.back().bytes;
+    const int64_t marked = marks_.empty() ? reclaimed_.bytes : marks_.back().bytes;
     if (position_.bytes - marked > wanted_bytes / kHistoryMarks) marks_.push_back(position_);
     if (reclaimable_bytes() >= wanted_bytes) {
       events_.clear();
@@ -36,10 +36,9 @@ Result<bool> HistoryScan::advance(mvcc::Reader& reader, int64_t wanted_bytes) {
   return events_.empty() && (reclaimable_bytes() >= wanted_bytes || loaded_revision_ >= reader.at().revision);
 }
 
-HistoryScan::Mark HistoryScan::revision_reclaiming(int64_t bytes) const {
-  const auto mark = std::ranges::lower_bound(marks_, reclaimed_bytes_ + bytes, {}, &Mark::bytes);
-  const Mark& found = mark == marks_.end() ? position_ : *mark;
-  return {found.revision, found.bytes - reclaimed_bytes_};
+int64_t HistoryScan::revision_reclaiming(int64_t bytes) const {
+  const auto mark = std::ranges::lower_bound(marks_, reclaimed_.bytes + bytes, {}, &Mark::bytes);
+  return mark == marks_.end() ? position_.revision : mark->revision;
 }
 
 void HistoryScan::skip_compacted(int64_t compacted) {
@@ -48,10 +47,8 @@ void HistoryScan::skip_compacted(int64_t compacted) {
     position_.revision = compacted;
     loaded_revision_ = compacted - 1;
   }
-  for (; !marks_.empty() && marks_.front().revision <= compacted; marks_.pop_front()) {
-    reclaimed_bytes_ = marks_.front().bytes;
-  }
-  if (compacted == position_.revision) reclaimed_bytes_ = position_.bytes;
+  for (; !marks_.empty() && marks_.front().revision <= compacted; marks_.pop_front()) reclaimed_ = marks_.front();
+  if (compacted == position_.revision) reclaimed_ = position_;
 }
 
 Status HistoryScan::load_events(mvcc::Reader& reader) {
@@ -80,9 +77,12 @@ Result<int64_t> HistoryScan::count(mvcc::Reader& reader, const mvcc::Event& even
   if (kv.version != 1 && kv.mod_revision > reader.at().compacted) {
     TRY_ASSIGN(const mvcc::KeyValuePtr previous, reader.get(kv.key, kv.mod_revision - 1));
     if (previous) replaced = history_row_bytes(*previous);
+    if (previous && previous->lease == 0 && event.is_delete)
+      position_.deleted_bytes += replaced + history_row_bytes(kv);
   }
   if (kv.mod_revision != position_.revision) position_.bytes += std::exchange(tombstone_bytes_, 0);
-  position_ = {kv.mod_revision, position_.bytes + replaced};
+  position_.revision = kv.mod_revision;
+  position_.bytes += replaced;
   if (event.is_delete) tombstone_bytes_ += history_row_bytes(kv);
   return replaced;
 }

@@ -40,13 +40,11 @@ Result<bool> QuotaCompactor::plan(Time now, bool is_leader, int64_t alarm_bytes)
   const int64_t margin = is_leader ? free : free + free / 4;  // followers wait, so that usually one member proposes
   const bool nears_quota = margin <= headroom && history >= std::max(margin, worthwhile);
   const bool keeps_alarm = free < alarm_bytes && history >= std::min(alarm_bytes - free, worthwhile);
-  const HistoryScan::Mark oldest_half = scan_.revision_reclaiming(std::min(history, wanted) / 2);
-  // One revision can hold most of the history. If that is a mistaken delete, it can be undone until its space is
-  // needed.
-  const bool can_wait = oldest_half.bytes > history / 4 * 3 && free > headroom / 2;
+  // A mistaken delete can be undone until its space is needed.
+  const bool can_wait = scan_.deleted_bytes() > history / 2 && margin > headroom / 2;
   if (history > 0 && ((nears_quota && !can_wait) || keeps_alarm)) {
     last_attempt_ = now;
-    compact(oldest_half.revision, quota_bytes_ - free);
+    compact(scan_.revision_reclaiming(std::min(history, wanted) / 2), quota_bytes_ - free);
   }
   return !scanned;
 }

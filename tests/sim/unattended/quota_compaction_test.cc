@@ -63,14 +63,31 @@ class QuotaCompaction : public testing::Test {
 };
 
 TEST_F(QuotaCompaction, KeepsALargeDeleteUntilItsSpaceIsNeeded) {
-  begin(1);
-  fill_with_live_keys(77);
-  scenario_->must(node_, command::erase("live/", "live0"));
-  ASSERT_TRUE(overwrite(kPutsPerQuota / 25));
-  scenario_->run_for(seconds(5));
-  EXPECT_EQ(compacted(), -1);
-  ASSERT_TRUE(overwrite(kPutsPerQuota / 3));
-  EXPECT_LT(used_percent(), 75);
+  for (const bool key_by_key : {false, true}) {
+    begin(1);
+    ASSERT_TRUE(overwrite(kPutsPerQuota / 10));
+    fill_with_live_keys(77);
+    for (int i = 0; key_by_key && i < kPutsPerQuota; ++i) {
+      scenario_->must(node_, command::erase("live/" + std::to_string(i)));
+      scenario_->run_for(milliseconds(25));
+    }
+    scenario_->must(node_, command::erase("live/", "live0"));
+    ASSERT_TRUE(overwrite(kPutsPerQuota / 25));
+    scenario_->run_for(seconds(5));
+    EXPECT_EQ(compacted(), -1) << key_by_key;
+    ASSERT_TRUE(overwrite(kPutsPerQuota / 3));
+    EXPECT_LT(used_percent(), 75);
+  }
+}
+
+TEST_F(QuotaCompaction, KeepsUpWithAQueue) {
+  begin(3);
+  for (int i = 0; i < kPutsPerQuota * 2; ++i) {
+    const std::string key = "queue/" + std::to_string(i);
+    ASSERT_TRUE(put(key)) << i;
+    scenario_->must(node_, command::erase(key));
+  }
+  EXPECT_GT(fewest_kept_, kPutsPerQuota);
 }
 
 TEST_F(QuotaCompaction, KeepsRecentHistoryAcrossAFailover) {
