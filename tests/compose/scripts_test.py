@@ -81,7 +81,7 @@ class Scripts(unittest.TestCase):
 
     def test_a_command_that_starts_no_member_is_not_recorded_as_a_bootstrap(self):
         records = Path(self.cluster.folder, "records")
-        for arguments in ("--version", "--help", "check"):
+        for arguments in ("--version", "-version", "--help", "--log-level=debug --help", "check"):
             self.shell(f"BOOTSTRAP_RECORDS={records} ETCD_INITIAL_CLUSTER= ETCD_NAME=new ETCD_DATA_DIR={self.volumes}/new "
                        f"conclave-compose-member {arguments}")
         self.assertEqual(os.listdir(records), [])
