@@ -66,7 +66,9 @@ void require_no_earlier_encryption(const JobRecord& record, Store& store) {
     if (backup.name.encrypted)
       throw refusal(Exit::kBadArguments, "in a location that has encrypted ones, such as " + backup.name.text());
   }
-  if (record.recipients != digest_of({})) throw refusal(Exit::kBadArguments, "after this job's last one was encrypted");
+  if (record.recipients != digest_of({}))
+    throw refusal(Exit::kBadArguments,
+                  "after this job's last one was encrypted (a second schedule needs its own --job)");
 }
 
 }  // namespace

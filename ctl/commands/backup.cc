@@ -242,7 +242,7 @@ std::vector<Option> job_options() {
        .help = "Encrypt to this public key of age-keygen; repeatable",
        .variables = {"CONCLAVE_BACKUP_RECIPIENT"}},
       {.name = "plaintext",
-       .help = "Save unencrypted backups even if the location has encrypted ones",
+       .help = "Save unencrypted backups even after encrypted ones",
        .variables = {"CONCLAVE_BACKUP_PLAINTEXT"}},
       {.name = "s3-sse",
        .value = "MODE",

@@ -227,6 +227,12 @@ class LostRecipient(BackupCase):
         self.assertIn("last one was encrypted", self.ctl.fails(128, "backup", "run"))
         self.assertFalse(self.location.exists())
 
+    def test_a_second_schedule_needs_its_own_name(self):
+        elsewhere = ("backup", "run", "--location", self.scratch / "plain")
+        self.assertIn("needs its own --job", self.ctl.fails(128, *elsewhere))
+        self.assertIn("Backup saved", self.ctl(*elsewhere, "--job=plain"))
+        self.test_a_location_that_is_not_mounted()
+
     def test_a_lost_record(self):
         self.ctl("del", "__backups/default")
         self.assert_refused(self.ctl)
