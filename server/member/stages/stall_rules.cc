@@ -34,6 +34,10 @@ Time weighted(const WorkDelay& delay) {
   return delay.time / (delay.kind == DelayKind::kLag ? kLagLenience : kBackgroundLenience);
 }
 
+// A lag counts by half against a peer's delay: the entries may wait for two passes of a checkpoint, while an equally
+// slow peer has none in progress.
+Time compared(const WorkDelay& delay) { return weighted(delay) / (delay.kind == DelayKind::kLag ? 2 : 1); }
+
 std::string subject_of(Stall::Part part) {
   if (part == Stall::Part::kReplication) return "replication from the leader";
   return part == Stall::Part::kLog ? "the Raft log" : "the store";
@@ -102,11 +106,15 @@ StallVerdict judge_stall(const StallVerdict& before, const StallSample& sample, 
   const Time timeout = options.stall_timeout();
   const auto ticks = [&](Time time) { return static_cast<uint64_t>(time / options.heartbeat_interval); };
   Time worst = sample.out_of_space ? timeout : Time();  // another member may have space
-  for (const WorkDelay& delay : sample.delays) worst = std::max(worst, weighted(delay));
+  Time worst_compared = worst;
+  for (const WorkDelay& delay : sample.delays) {
+    worst = std::max(worst, weighted(delay));
+    worst_compared = std::max(worst_compared, compared(delay));
+  }
 
   StallVerdict verdict = before;
   verdict.recent_delay = std::max(worst, faded(before.recent_delay, sample, options));
-  verdict.pace.delay_ticks = ticks(worst);
+  verdict.pace.delay_ticks = ticks(worst_compared);
   verdict.pace.recent_delay_ticks = ticks(std::max(verdict.recent_delay, checkpoint_delay(sample, options)));
   const bool outpaced =
       loop_hangs(sample, timeout) || (sample.peer_delay_ticks && verdict.pace.is_outpaced_by(*sample.peer_delay_ticks));

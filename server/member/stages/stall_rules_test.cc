@@ -110,6 +110,8 @@ TEST(StallRules, NamesTheStateAfterEachPhase) {
       {"replication", {{kNoEntries, 14s, kPrompt}, {kNoEntries, 15s, kRefusing}}},
       {"long work", {{kStoreLags, 29s, kPrompt}, {kStoreLags, 30s, kRefusing}}},
       {"work that is long for all", {{kStoreLags, 60s, kSlow, 60}}},
+      {"two checkpoints beside an equally slow peer", {{kStoreLags, 60s, kSlow, 14}}},
+      {"six times the lag of a peer", {{kStoreLags, 86s, kRefusing, 14}}},
   };
   for (const Row& row : rows) {
     SCOPED_TRACE(row.name);
