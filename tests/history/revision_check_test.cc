@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <ctime>
+
 #include "history/generator.h"
 #include "history/test_builders.h"
 
@@ -124,10 +126,10 @@ TEST(Revisions, GoodHistoriesPass) {
 
 TEST(Revisions, TenThousandOperations) {
   const Generated generated = generate({.seed = 5, .operations = 10'000, .clients = 20, .keys = 10});
-  const auto begin = std::chrono::steady_clock::now();
+  const std::clock_t begin = std::clock();
   EXPECT_TRUE(check_revisions(generated.record.operations).ok());
   EXPECT_TRUE(check_revisions(generated.record.operations, &generated.events).ok());
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, std::chrono::seconds(5));  // usually far below one
+  EXPECT_LT(std::clock() - begin, 5 * CLOCKS_PER_SEC);  // processor time, usually far below one second
 }
 
 TEST(Revisions, BrokenHistoriesAreFound) {
