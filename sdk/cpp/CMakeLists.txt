@@ -44,6 +44,7 @@ add_library(conclave::sdk ALIAS conclave_sdk)
 conclave_sdk_sources(conclave_sdk core runtime codec client client/batch client/calls client/identity client/members)
 conclave_sdk_sources(conclave_sdk coordination session lock fallback election recipes admin)
 conclave_sdk_sources(conclave_sdk views watch keeper discovery informer)
+conclave_sdk_sources(conclave_sdk document document)
 conclave_sdk_sources(conclave_sdk config config)
 conclave_sdk_sources(conclave_sdk age age)
 target_link_libraries(conclave_sdk PUBLIC Threads::Threads

@@ -7,7 +7,7 @@
 #include <iostream>
 #include <string>
 
-#include "config/set_content.h"
+#include "document/set_content.h"
 #include "sdk/schema/src/typed_check.h"
 
 namespace {

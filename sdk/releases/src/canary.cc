@@ -1,7 +1,7 @@
 // ConfigReleases::promote and abort.
 #include <utility>
 
-#include "config/text.h"
+#include "document/text.h"
 #include "draft.h"
 #include "drift.h"
 #include "nesting.h"

@@ -1,6 +1,6 @@
 #include "drift.h"
 
-#include "config/text.h"
+#include "document/text.h"
 #include "steps.h"
 
 namespace conclave::inline v1::internal::releases {

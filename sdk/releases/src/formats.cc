@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "conclave/fields.h"
-#include "config/jsonc.h"
+#include "document/jsonc.h"
 #include "libyaml_syntax.h"
 #ifdef CONCLAVE_WITH_TOML
 #include "conclave/toml.h"

@@ -4,8 +4,8 @@
 #include <string_view>
 
 #include "conclave/document.h"
-#include "config/lenient.h"
-#include "config/reader.h"
+#include "document/lenient.h"
+#include "document/reader.h"
 
 namespace conclave::inline v1::internal::releases {
 

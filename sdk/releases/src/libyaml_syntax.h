@@ -2,7 +2,7 @@
 // YAML 1.2 and libfyaml refuse, such as a quoted text or a [...] that continues without indentation.
 #pragma once
 
-#include "config/lenient.h"
+#include "document/lenient.h"
 
 namespace conclave::inline v1::internal::releases {
 

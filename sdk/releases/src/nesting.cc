@@ -5,7 +5,7 @@
 #include <map>
 #include <utility>
 
-#include "config/text.h"
+#include "document/text.h"
 #include "prefixes.h"
 
 namespace conclave::inline v1::internal::releases {

@@ -2,7 +2,7 @@
 #include <chrono>
 #include <utility>
 
-#include "config/text.h"
+#include "document/text.h"
 #include "draft.h"
 #include "drift.h"
 #include "nesting.h"

@@ -1,7 +1,7 @@
 // The schema and the retention limit of a prefix.
 #include <utility>
 
-#include "config/text.h"
+#include "document/text.h"
 #include "steps.h"
 #include "validation.h"
 

@@ -11,7 +11,7 @@
 
 #include "client/core.h"
 #include "client/login.h"
-#include "config/text.h"
+#include "document/text.h"
 #include "runtime/host.h"
 
 namespace conclave::inline v1::internal::releases {

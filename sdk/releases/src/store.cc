@@ -5,7 +5,7 @@
 
 #include "client/core.h"
 #include "codec/codec.h"
-#include "config/text.h"
+#include "document/text.h"
 #include "runtime/retry.h"
 
 namespace conclave::inline v1::internal::releases {

@@ -3,7 +3,7 @@
 
 #include "conclave/config_releases.h"
 #include "config/release_layout.h"
-#include "config/text.h"
+#include "document/text.h"
 
 namespace conclave {
 inline namespace v1 {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "adoption.h"
-#include "config/text.h"
+#include "document/text.h"
 #include "runtime/retry.h"
 #include "store.h"
 

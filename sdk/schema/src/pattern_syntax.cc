@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "config/text.h"
+#include "document/text.h"
 
 namespace conclave::inline v1::internal {
 namespace {

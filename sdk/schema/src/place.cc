@@ -1,6 +1,6 @@
 #include "place.h"
 
-#include "config/text.h"
+#include "document/text.h"
 
 namespace conclave::inline v1::internal {
 

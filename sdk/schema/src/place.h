@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "config/redaction.h"
+#include "document/redaction.h"
 
 namespace conclave::inline v1::internal {
 

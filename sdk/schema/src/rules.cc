@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "config/reader.h"
+#include "document/reader.h"
 #include "place.h"
 #include "references.h"
 #include "untyped.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "checker.h"
-#include "config/set_content.h"
+#include "document/set_content.h"
 #include "rules.h"
 #include "typed_check.h"
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "config/set_content.h"
+#include "document/set_content.h"
 
 namespace conclave {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "conclave/result.h"
 #include "conclave/schema.h"
-#include "config/reader.h"
-#include "config/value.h"
+#include "document/reader.h"
+#include "document/value.h"
 
 namespace conclave::inline v1::internal {
 

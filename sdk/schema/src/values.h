@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "config/value.h"
+#include "document/value.h"
 
 namespace conclave::inline v1::internal {
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "config/text.h"
+#include "document/text.h"
 
 namespace conclave::inline v1::internal::config {
 namespace {

@@ -5,8 +5,8 @@
 #include <locale>
 #include <sstream>
 
-#include "config/reader.h"
-#include "config/tree_builder.h"
+#include "document/reader.h"
+#include "document/tree_builder.h"
 #include "prescan.h"
 #include "toml_library.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "conclave/fields.h"
-#include "config/tree_builder.h"
+#include "document/tree_builder.h"
 
 namespace conclave::inline v1::internal::config {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "config/lenient.h"
+#include "document/lenient.h"
 #include "event_parser.h"
 
 namespace conclave::inline v1::internal::config {

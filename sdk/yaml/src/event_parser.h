@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "conclave/result.h"
-#include "config/text.h"
+#include "document/text.h"
 
 struct fy_diag;
 struct fy_parser;

@@ -2,7 +2,7 @@
 #include "conclave/yaml.h"
 
 #include "composer.h"
-#include "config/reader.h"
+#include "document/reader.h"
 #include "runtime/classic_locale.h"
 
 namespace conclave {

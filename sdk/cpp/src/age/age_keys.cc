@@ -12,7 +12,7 @@
 #include "age/age_text.h"
 #include "age/primitives.h"
 #include "conclave/age.h"
-#include "config/text.h"
+#include "document/text.h"
 
 namespace conclave::inline v1 {
 namespace {

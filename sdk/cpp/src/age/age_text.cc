@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "config/text.h"
+#include "document/text.h"
 
 namespace conclave::inline v1::internal::age {
 namespace {

@@ -4,7 +4,7 @@
 #include "age/age_text.h"
 #include "conclave/age.h"
 #include "conclave/text.h"
-#include "config/text.h"
+#include "document/text.h"
 
 namespace conclave::inline v1 {
 namespace {

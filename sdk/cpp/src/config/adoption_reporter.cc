@@ -5,7 +5,7 @@
 
 #include "client/calls/waits.h"
 #include "conclave/text.h"
-#include "config/text.h"
+#include "document/text.h"
 #include "runtime/blocking.h"
 #include "runtime/host.h"
 #include "runtime/random.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "config/redaction.h"
+#include "document/redaction.h"
 
 namespace conclave::inline v1::internal {
 

@@ -8,8 +8,8 @@
 #include "client/calls/drivers.h"
 #include "client/calls/kv_tasks.h"
 #include "client/core.h"
-#include "config/set_content.h"
-#include "config/text.h"
+#include "document/set_content.h"
+#include "document/text.h"
 #include "runtime/retry.h"
 
 namespace conclave {

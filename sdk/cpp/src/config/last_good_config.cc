@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "config/merge.h"
-#include "config/text.h"
+#include "document/merge.h"
+#include "document/text.h"
 
 namespace conclave::inline v1::internal {
 

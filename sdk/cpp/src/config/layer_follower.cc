@@ -1,7 +1,7 @@
 #include "config/layer_follower.h"
 
 #include "client/calls/kv_tasks.h"
-#include "config/text.h"
+#include "document/text.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {

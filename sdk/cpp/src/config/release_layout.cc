@@ -8,7 +8,7 @@
 
 #include "codec/json.h"
 #include "conclave/text.h"
-#include "config/text.h"
+#include "document/text.h"
 
 namespace conclave::inline v1::internal::releases {
 namespace {

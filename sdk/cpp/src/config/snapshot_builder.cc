@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "config/config_source.h"
-#include "config/merge.h"
-#include "config/secret_mask.h"
-#include "config/text.h"
+#include "document/merge.h"
+#include "document/secret_mask.h"
+#include "document/text.h"
 #include "runtime/exception_type.h"
 
 namespace conclave::inline v1::internal {

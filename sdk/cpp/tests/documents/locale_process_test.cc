@@ -17,7 +17,7 @@
 #include "conclave/schema.h"
 #include "conclave/toml.h"
 #include "conclave/yaml.h"
-#include "config/jsonc.h"
+#include "document/jsonc.h"
 #include "support/test_documents.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"

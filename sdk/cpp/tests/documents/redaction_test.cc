@@ -1,5 +1,5 @@
 // What the log shows of an error from each reader, a field, a schema and the application.
-#include "config/redaction.h"
+#include "document/redaction.h"
 
 #include <gtest/gtest.h>
 

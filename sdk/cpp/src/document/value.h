@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "config/text.h"
+#include "document/text.h"
 
 namespace conclave::inline v1::internal::config {
 

@@ -1,4 +1,4 @@
-#include "config/secret_mask.h"
+#include "document/secret_mask.h"
 
 #include <algorithm>
 #include <unordered_set>

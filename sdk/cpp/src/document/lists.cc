@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "conclave/fields.h"
-#include "config/reader.h"
+#include "document/reader.h"
 
 namespace conclave::inline v1::internal {
 namespace config {

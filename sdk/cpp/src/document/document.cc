@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "config/merge.h"
+#include "document/merge.h"
 
 namespace conclave::inline v1::internal {
 namespace config {

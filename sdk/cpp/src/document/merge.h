@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "conclave/config_publisher.h"
-#include "config/reader.h"
+#include "document/reader.h"
 
 namespace conclave::inline v1::internal::config {
 

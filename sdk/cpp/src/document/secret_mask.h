@@ -4,7 +4,7 @@
 #include <string>
 
 #include "conclave/result.h"
-#include "config/set_content.h"
+#include "document/set_content.h"
 
 namespace conclave::inline v1::internal::config {
 

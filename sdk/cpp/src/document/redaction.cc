@@ -1,4 +1,4 @@
-#include "config/redaction.h"
+#include "document/redaction.h"
 
 #include <algorithm>
 #include <memory>

@@ -6,7 +6,7 @@
 
 #include "conclave/document.h"
 #include "conclave/fields.h"
-#include "config/set_content.h"
+#include "document/set_content.h"
 #include "runtime/guarded.h"
 
 namespace conclave {

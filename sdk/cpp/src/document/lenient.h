@@ -7,7 +7,7 @@
 
 #include "conclave/document.h"
 #include "conclave/result.h"
-#include "config/value.h"
+#include "document/value.h"
 
 namespace conclave::inline v1::internal::config {
 

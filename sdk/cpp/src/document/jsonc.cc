@@ -1,11 +1,11 @@
-#include "config/jsonc.h"
+#include "document/jsonc.h"
 
 #include <fnmatch.h>
 
 #include <algorithm>
 #include <vector>
 
-#include "config/text.h"
+#include "document/text.h"
 #include "runtime/classic_locale.h"
 
 namespace conclave::inline v1::internal::config {

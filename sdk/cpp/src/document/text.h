@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "conclave/result.h"
-#include "config/redaction.h"
+#include "document/redaction.h"
 
 namespace conclave::inline v1::internal::config {
 

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <set>
 
-#include "config/reader.h"
-#include "config/set_content.h"
+#include "document/reader.h"
+#include "document/set_content.h"
 
 namespace conclave::inline v1::internal {
 

@@ -8,7 +8,7 @@
 
 #include "conclave/fields.h"
 #include "conclave/text.h"
-#include "config/text.h"
+#include "document/text.h"
 
 namespace conclave::inline v1::internal {
 namespace config {

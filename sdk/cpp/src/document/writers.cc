@@ -1,4 +1,4 @@
-#include "config/writers.h"
+#include "document/writers.h"
 
 #include <algorithm>
 

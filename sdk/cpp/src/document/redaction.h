@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "conclave/result.h"
-#include "config/origin.h"
+#include "document/origin.h"
 
 namespace conclave::inline v1::internal {
 

@@ -1,4 +1,4 @@
-#include "config/text.h"
+#include "document/text.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "config/merge.h"
+#include "document/merge.h"
 
 #include <algorithm>
 #include <iterator>
@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "conclave/fields.h"
-#include "config/writers.h"
+#include "document/writers.h"
 
 namespace conclave::inline v1::internal::config {
 namespace {

@@ -10,8 +10,8 @@
 #include "conclave/config_set.h"
 #include "conclave/document.h"
 #include "conclave/result.h"
-#include "config/set_content.h"
-#include "config/value.h"
+#include "document/set_content.h"
+#include "document/value.h"
 
 namespace conclave::inline v1::internal::config {
 

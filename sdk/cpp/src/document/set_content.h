@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "conclave/config_set.h"
-#include "config/origin.h"
-#include "config/value.h"
+#include "document/origin.h"
+#include "document/value.h"
 #include "runtime/guarded.h"
 
 namespace conclave::inline v1::internal::config {

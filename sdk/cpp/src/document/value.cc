@@ -1,4 +1,4 @@
-#include "config/value.h"
+#include "document/value.h"
 
 #include "conclave/fields.h"
 

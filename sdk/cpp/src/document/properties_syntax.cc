@@ -7,8 +7,8 @@
 
 #include "conclave/document.h"
 #include "conclave/text.h"
-#include "config/reader.h"
-#include "config/tree_builder.h"
+#include "document/reader.h"
+#include "document/tree_builder.h"
 
 namespace conclave {
 inline namespace v1 {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "conclave/document.h"
-#include "config/reader.h"
-#include "config/tree_builder.h"
+#include "document/reader.h"
+#include "document/tree_builder.h"
 
 namespace conclave {
 inline namespace v1 {

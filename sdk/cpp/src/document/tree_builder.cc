@@ -1,4 +1,4 @@
-#include "config/tree_builder.h"
+#include "document/tree_builder.h"
 
 #include <algorithm>
 #include <iterator>

@@ -1,4 +1,4 @@
-#include "config/reader.h"
+#include "document/reader.h"
 
 #include <algorithm>
 #include <atomic>
@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "conclave/fields.h"
-#include "config/jsonc.h"
+#include "document/jsonc.h"
 
 namespace conclave::inline v1::internal::config {
 namespace {

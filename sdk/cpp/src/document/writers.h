@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "config/value.h"
+#include "document/value.h"
 
 namespace conclave::inline v1::internal::config {
 

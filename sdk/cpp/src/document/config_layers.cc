@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "config/merge.h"
-#include "config/secret_mask.h"
+#include "document/merge.h"
+#include "document/secret_mask.h"
 
 namespace conclave {
 inline namespace v1 {

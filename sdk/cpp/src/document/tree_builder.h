@@ -7,8 +7,8 @@
 
 #include "conclave/document.h"
 #include "conclave/result.h"
-#include "config/lenient.h"
-#include "config/value.h"
+#include "document/lenient.h"
+#include "document/value.h"
 
 namespace conclave::inline v1::internal::config {
 
