@@ -105,7 +105,7 @@ Result<Documents> parse_lenient_toml(std::string_view text, const DocumentLimits
 }
 
 const DocumentFormat& toml_format() noexcept {
-  static constexpr DocumentFormat kFormat{FormatId::kToml, Layout::kNested, parse_toml};
+  static constexpr DocumentFormat kFormat{FormatId::kToml, Layout::kNested, parse_toml, parse_lenient_toml};
   return kFormat;
 }
 

@@ -51,7 +51,7 @@ Result<Documents> parse_lenient_yaml(std::string_view text, const DocumentLimits
 }
 
 const DocumentFormat& yaml_format() noexcept {
-  static constexpr DocumentFormat kFormat{FormatId::kYaml, Layout::kNested, parse_yaml};
+  static constexpr DocumentFormat kFormat{FormatId::kYaml, Layout::kNested, parse_yaml, parse_lenient_yaml};
   return kFormat;
 }
 

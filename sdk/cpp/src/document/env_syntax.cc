@@ -149,7 +149,7 @@ Result<Documents> parse_lenient_env(std::string_view text, const DocumentLimits&
 }
 
 const DocumentFormat& env_format() noexcept {
-  static constexpr DocumentFormat kFormat{FormatId::kEnv, Layout::kFlat, parse_env};
+  static constexpr DocumentFormat kFormat{FormatId::kEnv, Layout::kFlat, parse_env, parse_lenient_env};
   return kFormat;
 }
 

@@ -111,7 +111,7 @@ Result<Documents> parse_lenient_json(std::string_view text, const DocumentLimits
 }
 
 const DocumentFormat& json_format() noexcept {
-  static constexpr DocumentFormat kFormat{FormatId::kJson, Layout::kNested, parse_json};
+  static constexpr DocumentFormat kFormat{FormatId::kJson, Layout::kNested, parse_json, parse_lenient_json};
   return kFormat;
 }
 

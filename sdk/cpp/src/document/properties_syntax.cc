@@ -158,7 +158,7 @@ Result<Documents> parse_lenient_properties(std::string_view text, const Document
 }
 
 const DocumentFormat& properties_format() noexcept {
-  static constexpr DocumentFormat kFormat{FormatId::kProperties, Layout::kFlat, parse_properties};
+  static constexpr DocumentFormat kFormat{FormatId::kProperties, Layout::kFlat, parse_properties, parse_lenient_properties};
   return kFormat;
 }
 

@@ -10,6 +10,7 @@
 #include "conclave/config_set.h"
 #include "conclave/document.h"
 #include "conclave/result.h"
+#include "document/lenient.h"
 #include "document/set_content.h"
 #include "document/value.h"
 
@@ -17,6 +18,7 @@ namespace conclave::inline v1::internal::config {
 
 // Parses what decode_document returned, using a TreeBuilder with these limits.
 using Syntax = Result<Value> (*)(std::string_view text, const DocumentLimits& limits);
+using LenientSyntax = Result<Documents> (*)(std::string_view text, const DocumentLimits& limits, Warnings& warnings);
 
 Result<Value> parse_json(std::string_view text, const DocumentLimits& limits);
 
@@ -31,6 +33,7 @@ struct DocumentFormat {
   FormatId id = FormatId::kJson;
   Layout layout = Layout::kNested;
   Syntax syntax = nullptr;
+  LenientSyntax lenient_syntax = nullptr;
 };
 
 // For files that are read whatever limits their program sets. One that fits a release reaches the number of values only
