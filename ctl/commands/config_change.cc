@@ -1,4 +1,4 @@
-// The config commands that write: publish, rollback, promote, abort, schema set, schema remove and retention.
+// The config commands that write: publish, rollback, promote, abort and retention.
 #include <algorithm>
 #include <filesystem>
 #include <optional>
@@ -192,25 +192,6 @@ void run_config_abort(Context& context, const Arguments& arguments) {
   const auto release = releases.abort(expected_number(arguments), arguments.text("message")).or_throw();
   if (context.json()) return print_json({{"prefix", releases.prefix()}, {"release", release_json(release)}});
   print_line("Aborted release " + std::to_string(release.number) + " of " + escape(releases.prefix()));
-}
-
-void run_config_schema_set(Context& context, const Arguments& arguments) {
-  const conclave::ReleaseSchema schema{.document = arguments.text("document"),
-                                       .text = read_file(arguments.positional[1], conclave::kReleaseBytesMax),
-                                       .coerce = arguments.flag("coerce")};
-  const conclave::ConfigReleases releases = open_releases(context, arguments);
-  const auto before = releases.schema().or_throw();
-  releases.set_schema(schema, {.force = arguments.flag("force")}).or_throw();
-  if (before && before->document != schema.document)
-    warn("a prefix has one schema, so this replaces the one for " +
-         (before->document.empty() ? "all keys" : before->document));
-  print_line("OK");
-}
-
-void run_config_schema_remove(Context& context, const Arguments& arguments) {
-  const conclave::ConfigReleases releases = open_releases(context, arguments);
-  if (!releases.remove_schema().or_throw()) throw Failure(Exit::kError, releases.prefix() + " has no schema");
-  print_line("OK");
 }
 
 void run_config_retention(Context& context, const Arguments& arguments) {
