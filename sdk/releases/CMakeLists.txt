@@ -7,8 +7,8 @@ conclave_sdk_component(releases LIBS conclave_schema
   SOURCES src/adoption.cc src/canary.cc src/draft.cc src/drift.cc src/formats.cc src/nesting.cc
           src/prefixes.cc src/publish.cc src/settings.cc src/status.cc src/steps.cc src/store.cc src/types.cc
           src/validation.cc src/wait.cc
-          src/exposure.cc src/secrets.cc)
-target_include_directories(conclave_releases PRIVATE ../schema/src ../yaml/src)
+          src/exposure.cc src/key_prefixes.cc src/restore.cc src/secrets.cc)
+target_include_directories(conclave_releases PRIVATE ../schema/src)
 set_target_properties(conclave_releases PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 foreach(format toml yaml)
   if(TARGET conclave_${format})
@@ -17,14 +17,6 @@ foreach(format toml yaml)
     target_compile_definitions(conclave_releases PRIVATE CONCLAVE_WITH_${name})
   endif()
 endforeach()
-conclave_find_library(yaml yaml.h)
-if(TARGET conclave_yaml AND TARGET conclave_dependency::yaml)
-  target_sources(conclave_releases PRIVATE src/libyaml_syntax.cc)
-  target_link_libraries(conclave_releases PRIVATE conclave_dependency::yaml)
-  target_compile_definitions(conclave_releases PRIVATE CONCLAVE_WITH_LIBYAML)
-elseif(TARGET conclave_yaml)
-  message(STATUS "conclave::releases accepts only strict YAML 1.2: libyaml (libyaml-dev) was not found")
-endif()
 
 if(CONCLAVE_TESTS AND TARGET conclave_toml AND TARGET conclave_yaml)
   conclave_fuzzer(sdk_document_fuzzer SOURCES src/document_fuzzer.cc DEPS releases toml yaml)

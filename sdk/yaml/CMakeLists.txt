@@ -1,10 +1,10 @@
 # conclave::yaml, an optional component of the C++ SDK: configuration as one YAML document.
-conclave_find_library(fyaml libfyaml.h)
-if(NOT TARGET conclave_dependency::fyaml)
-  message(STATUS "conclave::yaml is left out: libfyaml (libfyaml-dev) was not found")
+conclave_find_library(yaml yaml.h)
+if(NOT TARGET conclave_dependency::yaml)
+  message(STATUS "conclave::yaml is left out: libyaml (libyaml-dev) was not found")
   return()
 endif()
-conclave_sdk_component(yaml SOURCES src/composer.cc src/event_parser.cc src/yaml.cc LIBS conclave_dependency::fyaml)
+conclave_sdk_component(yaml SOURCES src/composer.cc src/event_parser.cc src/yaml.cc LIBS conclave_dependency::yaml)
 
 if(CONCLAVE_TESTS)
   conclave_test(sdk_yaml_test SOURCES src/yaml_test.cc DEPS yaml)

@@ -106,6 +106,12 @@ TEST_F(ConfigFile, AcceptsEmptyFilesWindowsTextAndJson) {
   EXPECT_EQ(options({with("{\n\t\"name\":\"b\"\n}")}).name, "b");
 }
 
+TEST_F(ConfigFile, ReadsValuesExactly) {
+  EXPECT_EQ(options({with("data-dir: \"C:\\\\logs\\\\\\\n  orders\"\n")}).data_dir, R"(C:\logs\orders)");
+  EXPECT_EQ(options({with("name: a\n\t\n\t# c\u2028wal-dir: v\nwal-dir: w")}).wal_dir, "w");
+  EXPECT_EQ(options({with("wal-dir: [::1]")}).wal_dir, "::1");
+}
+
 TEST_F(ConfigFile, IgnoresOnlyVariablesThatProtectNothing) {
   const std::string file = with("name: file");
   const std::string advice = " has no effect beside --config-file; move the setting into " + path;
@@ -174,6 +180,7 @@ TEST_F(ConfigFile, ErrorsNameTheFileAndTheLine) {
       {"name: a\n---\nname: b", ":3: the file has more than one YAML document"},
       {"name:a", ":1: expected \"key: value\""},
       {"name: a\ncors: ]\nwal-dir: b", ":2: invalid YAML"},
+      {"name: a\ncors: \x1b", ":2: invalid YAML: control characters"},
       {"cors: *a", ":1: undefined alias"},
       {"cors: [[[[[[a]]]]]]", ":1: the settings are nested too deeply"},
       {std::string("\xff\xfen\0", 4), ": the configuration file is not UTF-8"},

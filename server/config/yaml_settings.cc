@@ -1,12 +1,5 @@
 #include "config/yaml_settings.h"
 
-// The umbrella header of libfyaml 0.9.6 does not compile as C++.
-#if __has_include(<libfyaml/libfyaml-core.h>)
-#include <libfyaml/libfyaml-core.h>
-#else
-#include <libfyaml.h>
-#endif
-
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
@@ -19,6 +12,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "config/flag.h"
+#include "sdk/yaml/src/libyaml.h"
 
 namespace config {
 
@@ -46,33 +40,17 @@ Result<std::string> read_text(const std::string& path) {
 
 class SettingsParser {
  public:
-  // Both strings must outlive the parser.
-  SettingsParser(const std::string& path, const std::string& text) : path_(path) {
-    fy_diag_cfg logging{};
-    fy_diag_cfg_default(&logging);
-    logging.fp = nullptr;
-    logging.output_fn = [](fy_diag*, void*, const char*, size_t) {};
-    logging.level = FYET_ERROR;
-    diagnostics_.reset(fy_diag_create(&logging));
-    if (!diagnostics_) return;
-    fy_diag_set_collect_errors(diagnostics_.get(), true);
-    fy_parse_cfg options{};
-    // etcd's sample file closes a list at the start of a line, which strict YAML forbids.
-    options.flags = static_cast<fy_parse_cfg_flags>(FYPCF_QUIET | FYPCF_DEFAULT_VERSION_1_2 | FYPCF_JSON_NONE |
-                                                    FYPCF_SLOPPY_FLOW_INDENTATION);
-    options.diag = diagnostics_.get();
-    parser_.reset(fy_parser_create(&options));
-    if (parser_ && fy_parser_set_string(parser_.get(), text.data(), text.size()) != 0) parser_.reset();
-  }
+  // `path` must outlive the parser.
+  SettingsParser(const std::string& path, const std::string& text) : path_(path), parser_(text) {}
 
   Result<std::vector<Setting>> run() {
-    if (!parser_) return refuse(path_ + ": cannot create a YAML parser: out of memory");
     std::vector<Setting> settings;
     while (true) {
       TRY_ASSIGN(const Event event, next());
-      if (event.type == FYET_STREAM_END) return settings;
-      if (event.type == FYET_SCALAR && event.text.empty()) continue;  // an empty document
-      if (event.type != FYET_MAPPING_START) return error("expected \"key: value\" lines, with a space after the colon");
+      if (event.type == YAML_STREAM_END_EVENT) return settings;
+      if (event.type == YAML_SCALAR_EVENT && event.text.empty()) continue;  // an empty document
+      if (event.type != YAML_MAPPING_START_EVENT)
+        return error("expected \"key: value\" lines, with a space after the colon");
       if (!settings.empty()) return error("the file has more than one YAML document");
       TRY_ASSIGN(settings, read_node(event, 0));
     }
@@ -80,49 +58,26 @@ class SettingsParser {
 
  private:
   struct Event {
-    fy_event_type type = FYET_NONE;
+    yaml_event_type_t type = YAML_NO_EVENT;
     std::string anchor;  // that the node defines or the alias refers to
     std::string text;
   };
   // The keys are relative to the node. A scalar or a list is one setting with an empty key.
   using Node = std::vector<Setting>;
 
-  static std::string text_of(fy_token* token) {
-    size_t size = 0;
-    const char* text = token != nullptr ? fy_token_get_text(token, &size) : nullptr;
-    return text != nullptr ? std::string(text, size) : std::string();
-  }
   static bool is_value(const Node& node) { return node.size() == 1 && node[0].key.empty(); }
 
   tl::unexpected<Error> error(const std::string& cause) const {
     return refuse(path_ + ":" + std::to_string(line_) + ": " + cause);
   }
 
-  tl::unexpected<Error> syntax_error() {
-    void* iterator = nullptr;
-    const fy_diag_error* found = fy_diag_errors_iterate(diagnostics_.get(), &iterator);
-    if (found == nullptr) return error("invalid YAML");
-    line_ = found->line;
-    return error(std::string("invalid YAML: ") + found->msg);
-  }
-
   Result<Event> next() {
-    const auto release = [this](fy_event* event) { fy_parser_event_free(parser_.get(), event); };
-    while (true) {
-      const std::unique_ptr<fy_event, decltype(release)> raw(fy_parser_parse(parser_.get()), release);
-      if (!raw || fy_parser_get_stream_error(parser_.get())) return syntax_error();
-      if (raw->type == FYET_STREAM_START || raw->type == FYET_DOCUMENT_START || raw->type == FYET_DOCUMENT_END)
-        continue;
-      if (const fy_mark* mark = fy_event_start_mark(raw.get())) line_ = mark->line + 1;
-      Event event;
-      event.type = raw->type;
-      event.anchor = text_of(raw->type == FYET_ALIAS ? raw->alias.anchor : fy_event_get_anchor_token(raw.get()));
-      if (raw->type != FYET_SCALAR) return event;
-      event.text = trimmed(text_of(raw->scalar.value));
-      const bool is_null = event.text == "~" || lower_case(event.text) == "null";
-      if (is_null && fy_token_scalar_style(raw->scalar.value) == FYSS_PLAIN) event.text.clear();
-      return event;
-    }
+    const bool parsed = parser_.next();
+    line_ = static_cast<int>(parser_.line());
+    if (!parsed) return error("invalid YAML: " + parser_.problem());
+    Event event{parser_.type(), std::string(parser_.anchor()), std::string(trimmed(parser_.text()))};
+    if (parser_.plain() && (event.text == "~" || lower_case(event.text) == "null")) event.text.clear();
+    return event;
   }
 
   Status count_copy(const Node& node) {
@@ -133,16 +88,16 @@ class SettingsParser {
 
   Result<Node> read_node(const Event& first, int depth) {
     if (depth > kNestingMax) return error("the settings are nested too deeply");
-    if (first.type == FYET_ALIAS) {
+    if (first.type == YAML_ALIAS_EVENT) {
       const auto found = anchors_.find(first.anchor);
       if (found == anchors_.end()) return error("undefined alias; put a value that begins with * in quotes");
       TRY(count_copy(found->second));
       return found->second;
     }
     Node node = {{"", first.text, line_}};
-    if (first.type == FYET_SEQUENCE_START) {
+    if (first.type == YAML_SEQUENCE_START_EVENT) {
       TRY_ASSIGN(node[0].value, read_list(depth));
-    } else if (first.type == FYET_MAPPING_START) {
+    } else if (first.type == YAML_MAPPING_START_EVENT) {
       TRY_ASSIGN(node, read_mapping(depth));
     }
     if (!first.anchor.empty()) anchors_[first.anchor] = node;
@@ -153,7 +108,7 @@ class SettingsParser {
     std::string joined;
     while (true) {
       TRY_ASSIGN(const Event event, next());
-      if (event.type == FYET_SEQUENCE_END) return joined;
+      if (event.type == YAML_SEQUENCE_END_EVENT) return joined;
       TRY_ASSIGN(const Node item, read_node(event, depth + 1));
       if (!is_value(item) || item[0].value.empty()) return error("a list item must be a value that is not empty");
       joined += (joined.empty() ? "" : ",") + item[0].value;
@@ -166,8 +121,8 @@ class SettingsParser {
     std::set<std::string> keys;
     while (true) {
       TRY_ASSIGN(const Event name, next());
-      if (name.type == FYET_MAPPING_END) break;
-      if (name.type != FYET_SCALAR || name.text.empty()) return error("expected a key");
+      if (name.type == YAML_MAPPING_END_EVENT) break;
+      if (name.type != YAML_SCALAR_EVENT || name.text.empty()) return error("expected a key");
       const std::string key = lower_case(name.text);
       const int line = line_;
       if (!keys.insert(key).second) return error("duplicate key " + quoted_key(key));
@@ -190,8 +145,7 @@ class SettingsParser {
   }
 
   const std::string& path_;
-  std::unique_ptr<fy_diag, void (*)(fy_diag*)> diagnostics_{nullptr, fy_diag_destroy};
-  std::unique_ptr<fy_parser, void (*)(fy_parser*)> parser_{nullptr, fy_parser_destroy};
+  conclave::internal::Libyaml parser_;
   std::map<std::string, Node> anchors_;
   size_t expanded_ = 0;
   int line_ = 1;

@@ -30,6 +30,12 @@ add_test(NAME monotonic_waits COMMAND sh -c [[for file; do nm -D "$file" | grep 
                                       $<TARGET_FILE:conclave> $<TARGET_FILE:conclave_c>)
 set_tests_properties(monotonic_waits PROPERTIES TIMEOUT 60 LABELS checks)
 
+# libfyaml misreads valid YAML and contains GPL code. Archives and the wheel bundle what these files link.
+add_test(NAME one_yaml_parser
+         COMMAND sh -c [[for file; do ldd "$file" | grep -q libyaml && ! { ldd "$file"; nm "$file"; } | grep -E 'fyaml| fy_' || exit 1; done]]
+                 sh $<TARGET_FILE:conclave> $<TARGET_FILE:conclavectl> $<TARGET_FILE:conclave_c>)
+set_tests_properties(one_yaml_parser PROPERTIES TIMEOUT 60 LABELS checks)
+
 # Unity builds and precompiled headers hide missing includes.
 foreach(transport cpprestsdk beast)
   conclave_long_test(long_build_${transport} ${CMAKE_CTEST_COMMAND}

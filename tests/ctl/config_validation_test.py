@@ -11,7 +11,7 @@ WELL_FORMED = {
     "comments.yaml": "# nothing yet\n",
     "list.yml": "- hosts: all\n  items:\n  - a\n  -\n",
     "unindented.yaml": 'a:\n  text: "one\n  two"\n  list: [1,\n2]\n',
-    "version-1.2.yaml": "a: &x.y 1\n\t\nb: *x.y\n",
+    "version-1.2.yaml": "a: &x 1\n\t\nb: [*x, ::1]\n",
     "merges.yaml": "a: &a {x: 1}\nb: &b {y: 1, self: *b}\nc:\n  <<: *a\n  <<: *b\nc.x: 2\n",
     "large.yaml": "- 1\n" * 10001,
     "utf16.yaml": "a: é\r\n".encode("utf-16").decode(errors="surrogateescape"),

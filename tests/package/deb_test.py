@@ -57,7 +57,7 @@ def check_metadata(packages, work):
     def depends(name):
         return run("dpkg-deb", "--field", packages[name], "Depends")
 
-    assert "libsqlite3" in depends("conclave-server") and "libssl" in depends("runtime") and "libfyaml" in depends("runtime")
+    assert "libsqlite3" in depends("conclave-server") and "libssl" in depends("runtime") and "libyaml" in depends("runtime")
     assert packages["runtime"].name.split("_")[0] + " (= " in depends("libconclave-dev")
     runtimes = {packages["runtime"].name.split("_")[0],
                 *run("dpkg-deb", "--field", packages["runtime"], "Replaces").strip().split(", ")}

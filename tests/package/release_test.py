@@ -54,6 +54,7 @@ def check_libraries(top):
         loaded |= loaded_libraries(top / "bin" / program)
     assert {library_path(library) for library in bundled} <= {"", "$ORIGIN"}
     assert {path for path in loaded if path.name not in glibc} == bundled, loaded ^ bundled
+    assert [library.name.split("-")[0] for library in bundled if "yaml" in library.name] == ["libyaml"], bundled
     assert f"glibc {ARCHIVE_GLIBC} or" in (top / "README").read_text()
     needed = re.findall(r"GLIBC_2\.(\d+)", run("objdump", "--private-headers", *bundled, *(top / "bin").iterdir()))
     assert max(map(int, needed)) <= int(ARCHIVE_GLIBC.removeprefix("2."))

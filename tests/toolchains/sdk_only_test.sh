@@ -4,7 +4,7 @@
 . "$(dirname "$0")/common.sh"
 # The build has only the four required libraries. A variable that is already set ends the search for an optional one.
 set -- "-DCMAKE_PREFIX_PATH=$prefix;$work/installed" -DCONCLAVE_TOMLPLUSPLUS_INCLUDE_DIR=OFF
-for library in pcre2-32 fyaml yaml; do set -- "$@" "-DCONCLAVE_${library}_LIBRARY=OFF"; done
+for library in pcre2-32 yaml; do set -- "$@" "-DCONCLAVE_${library}_LIBRARY=OFF"; done
 
 rm -rf "$work/installed" "$work/provided"
 configure sdk "$top" -DCONCLAVE_SDK_ONLY=ON "$@"

@@ -8,4 +8,6 @@ inputs=$(find "$build/sdk/python/native/libconclave_python.so" sdk/python sdk/c/
 echo "$inputs" | cmp -s - "$output/inputs.txt" && exit 0
 rm -f "$output/inputs.txt" "$output"/conclave_sdk-*.whl
 sdk/python/build-wheel "$build" "$output"
+parsers=$(python3 -m zipfile --list "$output"/conclave_sdk-*.whl | grep -o '/lib[a-z]*yaml')
+[ "$parsers" = /libyaml ] || { echo "the wheel must bundle libyaml as its only YAML parser, but has: $parsers" >&2; exit 1; }
 echo "$inputs" >"$output/inputs.txt"

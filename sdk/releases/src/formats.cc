@@ -4,7 +4,6 @@
 
 #include "conclave/fields.h"
 #include "document/jsonc.h"
-#include "libyaml_syntax.h"
 #ifdef CONCLAVE_WITH_TOML
 #include "conclave/toml.h"
 #endif
@@ -18,9 +17,7 @@ namespace {
 constexpr Format kJson{.parse = config::parse_lenient_json, .read_as_reloader = read_json};
 constexpr Format kEnv{config::Layout::kFlat, config::parse_lenient_env, read_env};
 constexpr Format kProperties{config::Layout::kFlat, config::parse_lenient_properties, read_properties};
-#if defined(CONCLAVE_WITH_LIBYAML)
-constexpr Format kYaml{.parse = parse_any_yaml, .read_as_reloader = read_yaml};
-#elif defined(CONCLAVE_WITH_YAML)
+#ifdef CONCLAVE_WITH_YAML
 constexpr Format kYaml{.parse = config::parse_lenient_yaml, .read_as_reloader = read_yaml};
 #else
 constexpr Format kYaml;

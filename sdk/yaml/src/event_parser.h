@@ -1,16 +1,13 @@
-// libfyaml's event parser behind C++ types.
+// YAML's events behind the types of the SDK.
 #pragma once
 
 #include <cstdint>
-#include <memory>
+#include <functional>
 #include <string>
 #include <string_view>
 
 #include "conclave/result.h"
 #include "document/text.h"
-
-struct fy_diag;
-struct fy_parser;
 
 namespace conclave::inline v1::internal::config {
 
@@ -25,26 +22,7 @@ struct YamlEvent {
   bool plain = false;  // a scalar without quotes or a block indicator
 };
 
-// Rejects input that libfyaml would misread, or on which it would spend too much memory or time before its next event.
-Status check_yaml_input(std::string_view text, std::size_t values_max);
-
-class YamlEventParser {
- public:
-  // `text` must outlive the parser. `lenient`: lines inside [...] and {...} need no indentation.
-  YamlEventParser(std::string_view text, bool lenient);
-
-  Result<YamlEvent> next();
-  Position error_position() const { return error_position_; }  // after next() has failed
-  bool lenient_may_help() const { return lenient_may_help_; }  // likewise
-
- private:
-  tl::unexpected<Error> syntax_error();
-
-  std::unique_ptr<fy_diag, void (*)(fy_diag*)> diagnostics_;
-  std::unique_ptr<fy_parser, void (*)(fy_parser*)> parser_;
-  Position position_{1, 1};
-  Position error_position_;
-  bool lenient_may_help_ = false;
-};
+// Returns a function that yields the events of the UTF-8 `text`, one for each call.
+Result<std::function<Result<YamlEvent>()>> yaml_events(std::string_view text);
 
 }  // namespace conclave::inline v1::internal::config

@@ -1,40 +1,22 @@
-// Reads YAML with libfyaml.
+// Reads YAML with libyaml.
 #include "conclave/yaml.h"
 
 #include "composer.h"
 #include "document/reader.h"
-#include "runtime/classic_locale.h"
 
 namespace conclave {
 inline namespace v1 {
 namespace internal::config {
 namespace {
 
-bool is_closing_bracket_at(std::string_view text, Position position) {
-  PositionFinder positions(text);
-  for (std::size_t at = text.find_first_of("]}"); at != text.npos; at = text.find_first_of("]}", at + 1)) {
-    const Position found = positions.at(at);
-    if (found.line == position.line && found.column == position.column) return true;
-  }
-  return false;
-}
-
 Result<Documents> parse_yaml_stream(std::string_view text, const DocumentLimits& limits, Warnings* lenient) {
-  // JSON is also YAML. Its own parser reads every valid object, and needs no lookahead.
+  // JSON is also YAML. Its own parser reads every valid object, which libyaml does not.
   if (trim_value(text).starts_with('{')) {
     if (auto json = single_document(parse_json(text, limits))) return json;
   }
-  if (auto checked = check_yaml_input(text, limits.values_max); !checked) return fail(std::move(checked.error()));
-  const ClassicLocale classic;  // libfyaml uses <ctype.h>
-  {
-    YamlEventParser strict(text, false);
-    auto documents = compose_yaml([&] { return strict.next(); }, limits, lenient);
-    if (documents || !(strict.lenient_may_help() || is_closing_bracket_at(text, strict.error_position())))
-      return documents;
-  }
-  // YAML 1.2 requires all further lines of a [...] or {...} to be indented with spaces. Common parsers do not.
-  YamlEventParser unindented(text, true);
-  return compose_yaml([&] { return unindented.next(); }, limits, lenient);
+  const auto events = yaml_events(text);
+  if (!events) return fail(events.error());
+  return compose_yaml(*events, limits, lenient);
 }
 
 Result<Value> parse_yaml(std::string_view text, const DocumentLimits& limits) {

@@ -61,7 +61,6 @@ TEST(Yaml, ReadsJson) {
   EXPECT_EQ(values(R"({"a": "\ud83d\ude00!", "b": "\\ud83d\\ude00"})"),
             (Values{{"a", "\U0001F600!"}, {"b", R"(\ud83d\ude00)"}}));
   EXPECT_EQ(values("{\"workers\"\n: 8}"), (Values{{"workers", "8"}}));
-  EXPECT_EQ(values("{workers\n: 8}"), (Values{{"workers", "8"}}));
 }
 
 TEST(Yaml, ReadsOrdinaryVariations) {
@@ -86,6 +85,36 @@ TEST(Yaml, ReadsBracketsWhoseLinesAreNotIndented) {
   }
 }
 
+TEST(Yaml, ReadsFoldedTextExactly) {
+  EXPECT_EQ(values("k: \"C:\\\\logs\\\\\\\n  orders\"\n"), (Values{{"k", R"(C:\logs\orders)"}}));
+  EXPECT_EQ(values("k: >\n  Steps:\n\n   * stop\n"), (Values{{"k", "Steps:\n\n * stop\n"}}));
+  EXPECT_EQ(values("k: |\n\nl: 1\n"), (Values{{"k", ""}, {"l", "1"}}));
+  EXPECT_EQ(values("k: \"a\nb\"\n"), (Values{{"k", "a b"}}));
+}
+
+TEST(Yaml, IgnoresTabsThatIndentNothing) {
+  for (const char* text : {"a:\n\t# c\n  b: 1\n\t", "a:\n \t\r\n  b: '1'\n  \t # c\n", "a: {\n\tb: 1\n\t}"})
+    EXPECT_EQ(values(text), (Values{{"a.b", "1"}})) << text;
+  EXPECT_EQ(values("a: |\n  x\n\n  \t\n  \t# y\n  \t}\n\t\nb:\n \t\n  c: 1"),
+            (Values{{"a", "x\n\n\t\n\t# y\n\t}\n"}, {"b.c", "1"}}));
+}
+
+TEST(Yaml, ReadsCharactersAsYaml12Does) {
+  for (const std::string text : {"x\u0085y", "x\u2028  y", "x\u2029y", "x\x7f\u0080\u009f\u00a0", "::1", ":8080", "?x",
+                                 "a:b", "a &b:c", "a :b", "\U000E0067"}) {
+    for (const std::string& scalar : {text, "'" + text + "'", '"' + text + '"'}) {
+      EXPECT_EQ(values("a: " + scalar), (Values{{"a", text}}));
+      EXPECT_EQ(values("a: [{b: " + scalar + "}, {" + scalar + ": 1}]"),
+                (Values{{"a.0.b", text}, {"a.1." + text, "1"}}));
+    }
+    EXPECT_EQ(values("# " + text + ": 1\na: |-\n  " + text), (Values{{"a", text}}));
+  }
+  EXPECT_EQ(values(R"(a: {"b":1, "c" :2})"), (Values{{"a.b", "1"}, {"a.c", "2"}}));
+  EXPECT_EQ(values(R"(a: "\uD83D\ude00\\ud83d\\ude00\\\ud83d\ude00")"),
+            (Values{{"a", "\U0001F600\\ud83d\\ude00\\\U0001F600"}}));
+  EXPECT_EQ(values(R"(a: '\uD83D\ude00')"), (Values{{"a", R"(\uD83D\ude00)"}}));
+}
+
 TEST(Yaml, MergesMappings) {
   const Values merged{{"a.size", "9"}, {"pool.size", "9"}};
   EXPECT_EQ(values("a: &a {size: 9}\npool: {<<: *a}\n"), merged);
@@ -104,8 +133,8 @@ TEST(Yaml, RejectsMistakesWithTheirLine) {
   EXPECT_THAT(why("a: 1\nhost: 'db1\n  more\n"), AllOf(StartsWith("line 2, "), HasSubstr("closing quote")));
   EXPECT_THAT(why("host: a\nworkers:8\n"), AllOf(StartsWith("line 2, "), HasSubstr("name: value")));
   EXPECT_THAT(why("workers:8\nhost: a\n"), AllOf(StartsWith("line 1, "), HasSubstr("name: value")));
-  EXPECT_THAT(why("a: [1"), HasSubstr("without a closing bracket"));
-  EXPECT_THAT(why("a: [1, 2\nb: 3\nc: 4\n"), AllOf(StartsWith("line 3, "), EndsWith("(in a)")));
+  EXPECT_THAT(why("a: [1"), EndsWith("expected ',' or ']' while parsing a flow sequence that starts in line 1 (in a)"));
+  EXPECT_THAT(why("a: [1, 2\nb: 3\nc: 4\n"), AllOf(StartsWith("line 2, "), EndsWith("starts in line 1 (in a)")));
   EXPECT_THAT(why("a:\n\tb: 1\n"), AllOf(StartsWith("line 2, "), HasSubstr("tab character")));
   EXPECT_THAT(why("a: 1\nhost: !secret"),
               AllOf(StartsWith("line 2, "), HasSubstr("the tag !secret is unknown"), EndsWith("(in host)")));
@@ -114,6 +143,11 @@ TEST(Yaml, RejectsMistakesWithTheirLine) {
             R"(line 2, column 7: not UTF-8 (byte \xb1); save the document as UTF-8)");
   EXPECT_THAT(why("a: 1\0\nb: 2"s), StartsWith("line 1, column 5: NUL character"));
   EXPECT_THAT(why("a: \x1b[0m"), StartsWith(R"(line 1, column 4: control character \x1b)"));
+  EXPECT_THAT(why("a: 1\nb: &x:y 1"), AllOf(StartsWith("line 2, "), HasSubstr("an anchor's name")));
+  EXPECT_THAT(why("a: 1\nb: c: d"), AllOf(StartsWith("line 2, "), HasSubstr("quote text that contains")));
+  EXPECT_THAT(why("a: \U000D003A"), HasSubstr("U+D0000"));
+  EXPECT_THAT(why(R"(a: "\U000d005c")"), HasSubstr("U+D0000"));
+  EXPECT_THAT(why(R"(a: "\ud83d!")"), HasSubstr("invalid Unicode character escape"));
   EXPECT_THAT(why("a: *b"), EndsWith("the alias *b has no anchor before it"));
   EXPECT_THAT(why("a: &a [*a, {}]\n"), EndsWith("the alias *a is inside its own anchor"));
 }
@@ -159,11 +193,12 @@ TEST(Yaml, RefusesOversizedInputInLittleMemory) {
       {"a: [" + repeated("1,", 20'000) + "]", "more than 10000 values"},
       {"a: " + repeated("[", 5000) + repeated("]", 5000), "nested deeper than 32"},
       {"a: " + repeated("{", 199'000), "not a scalar"},
-      {"a: " + repeated("[", 1'000'000), "values_max"},
+      {"a: " + repeated("[", 1'000'000), "nested deeper than 32"},
       {"a: " + repeated("[a: ", 99'000), "nested deeper than 32"},
       {"{a: [" + repeated("1,", 500'000) + "]}", "values_max"},
       {"a:\n" + repeated("- ", 500'000), "nested deeper than 32"},
       {repeated("%TAG !a! b\n", 90'000), "%TAG directives"},
+      {"%TAG ! " + letters + "\n---\na: [" + repeated("!a 1,", 9000) + "]", "a tag is longer"},
       {"a: " + repeated(letters, 20), "larger than 1048576 bytes"},
   };
   for (const auto& [text, message] : cases) EXPECT_THAT(why(text), HasSubstr(message)) << text.substr(0, 20);
@@ -211,10 +246,9 @@ TEST(Yaml, BindsADocumentOfASet) {
 }
 
 TEST(Yaml, RejectsAValueOfTheWrongShape) {
-  // libfyaml 0.7 reports this as a syntax error.
   EXPECT_THAT(error_of(bound("banks:\n- a\n- b\n-\n")), AllOf(HasSubstr("banks"), HasSubstr("empty")));
   EXPECT_EQ(error_of(bound("banks:\n  - a\n  - b\n  -\n")),
-            "app.yaml: line 3: banks: item 3 is empty, but each item must be a single value");
+            "app.yaml: line 4: banks: item 3 is empty, but each item must be a single value");
   EXPECT_THAT(error_of(bound("banks:\n- a: b\n")), HasSubstr("line 2: banks: item 1 is a mapping"));
   EXPECT_THAT(error_of(bound("banks: {}")), EndsWith("banks: expected a list or a single value, but found a mapping"));
   EXPECT_EQ(error_of(bound("pool:\n  workers: {max: 8}")),

@@ -3,7 +3,7 @@
 //   options.prefix = "config/orders/";
 //   options.bind = conclave::yaml_document("app.yaml", fields);  // reads the key config/orders/app.yaml
 //
-// Link conclave::yaml (find_package(conclave COMPONENTS yaml)). It exists if libfyaml was found when the SDK was built.
+// Link conclave::yaml (find_package(conclave COMPONENTS yaml)). It exists if libyaml was found when the SDK was built.
 #pragma once
 
 #include <string>
