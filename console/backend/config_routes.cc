@@ -1,5 +1,6 @@
 // Config releases. conclave::ConfigReleases does the work; these routes only translate.
 #include <algorithm>
+#include <chrono>
 #include <limits>
 
 #include "conclave/config_releases.h"
@@ -10,6 +11,7 @@ namespace console {
 namespace {
 
 constexpr std::size_t kReportsShownMax = 500;
+constexpr std::chrono::seconds kAdoptionWait{10};
 
 template <class T>
 Json or_null(const std::optional<T>& value) {
@@ -123,9 +125,23 @@ conclave::CanarySelector selector_of(const Call& call) {
 
 conclave::ReleaseOptions release_options_of(const Call& call) {
   conclave::ReleaseOptions options{.message = call.parameters.text("message"),
-                                   .author = call.user.empty() ? "console" : call.user};
+                                   .author = call.user.empty() ? "console" : call.user,
+                                   .force = call.parameters.flag("force")};
   if (call.parameters.has("canary")) options.canary = selector_of(call);
   return options;
+}
+
+// Waits briefly for the instances, so that a release that they reject is aborted. The user decides about a canary.
+Json finish_release(const conclave::ConfigReleases& releases, const conclave::Released& released) {
+  const bool is_live = released.release.state == conclave::ReleaseState::kLive;
+  if (is_live && !releases.status().value_or(conclave::ReleaseStatus{}).instances.empty()) {
+    const auto rollout = releases.wait(released, {.timeout = kAdoptionWait});
+    if (rollout && rollout->counts.rejected != 0) {
+      const conclave::InstanceAdoption& first = rollout->instances.front();
+      throw ApiError(HttpStatus::kBadRequest, rollout->summary + ". " + first.id + ": " + first.reason);
+    }
+  }
+  return {{"number", released.release.number}, {"created", released.created}};
 }
 
 Json get_configs(const Call& call) {
@@ -159,17 +175,22 @@ Json get_config_history(const Call& call) {
 Json get_release(const Call& call) {
   const conclave::ConfigReleases releases = releases_of(call);
   const conclave::ReleaseContent content = releases.get(call.parameters.integer("number")).or_throw();
-  const auto history = releases.history().or_throw();
-  const auto earlier = std::ranges::find_if(history, [&](const conclave::Release& release) {
-    return release.number < content.release.number && release.state != conclave::ReleaseState::kAborted;
-  });
-  const auto before =
-      earlier == history.end() ? conclave::ConfigMap{} : releases.get(earlier->number).or_throw().values;
+  std::int64_t previous = content.release.number - 1;
+  Json changes;
+  for (const conclave::Release& release : releases.history().or_throw()) {
+    if (release.number != previous) continue;
+    if (release.state == conclave::ReleaseState::kAborted) {
+      --previous;
+    } else {
+      changes = changes_json(conclave::diff_config(releases.get(previous).or_throw().values, content.values));
+    }
+  }
+  if (previous == 0) changes = changes_json(conclave::diff_config({}, content.values));
   const auto overwritten =
       content.release.has_overwritten ? releases.overwritten(content.release.number).or_throw() : conclave::ConfigMap{};
   return {{"release", release_json(content.release)},
           {"values", values_json(content.values)},
-          {"changes", changes_json(conclave::diff_config(before, content.values))},
+          {"changes", changes},
           {"overwritten", values_json(overwritten)}};
 }
 
@@ -182,22 +203,25 @@ Json check_config(const Call& call) {
 }
 
 Json publish_config(const Call& call) {
-  return release_json(releases_of(call).publish(edit_of(call.parameters), release_options_of(call)).or_throw().release);
+  const conclave::ConfigReleases releases = releases_of(call);
+  return finish_release(releases, releases.publish(edit_of(call.parameters), release_options_of(call)).or_throw());
 }
 
 Json roll_back_config(const Call& call) {
   const Parameters& given = call.parameters;
-  return release_json(
-      releases_of(call).rollback(given.integer("number"), release_options_of(call), base_of(given)).or_throw().release);
+  const conclave::ConfigReleases releases = releases_of(call);
+  return finish_release(
+      releases, releases.rollback(given.integer("number"), release_options_of(call), base_of(given)).or_throw());
 }
 
 Json check_rollback(const Call& call) {
   const Parameters& given = call.parameters;
-  const auto result = releases_of(call).rollback(given.integer("number"), {.dry_run = true}, base_of(given)).or_throw();
+  const conclave::ReleaseOptions options{.dry_run = true, .force = given.flag("force")};
+  const auto result = releases_of(call).rollback(given.integer("number"), options, base_of(given)).or_throw();
   return {{"changes", changes_json(result.changes)},
           {"overwritten", result.overwritten},
           {"warnings", array_of(result.warnings, problem_json)},
-          {"left_alone", result.left_alone}};
+          {"created", result.created}};
 }
 
 // Publishing the canary's content again changes its selector, but would start a new canary if that one has ended. The
@@ -217,8 +241,8 @@ Json widen_canary(const Call& call) {
 }
 
 Json promote_canary(const Call& call) {
-  releases_of(call).promote(call.parameters.integer("number")).or_throw();
-  return Json::object();
+  const conclave::ConfigReleases releases = releases_of(call);
+  return finish_release(releases, releases.promote(call.parameters.integer("number")).or_throw());
 }
 
 Json abort_canary(const Call& call) {

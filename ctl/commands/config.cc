@@ -15,6 +15,7 @@ conclave::ConfigReleases open_releases(Context& context, const Arguments& argume
 // The server does not say which key it refused, and users rarely expect the second range.
 void explain_config_denial(const conclave::Error& error, const conclave::ConfigReleases& releases) {
   if (error.code != conclave::Code::kPermissionDenied) return;
+  if (error.message.contains("cannot read the layer")) return;  // it names other keys
   throw Failure(Exit::kError, describe(error) + "; this command needs permission on the keys that begin with " +
                                   releases.prefix() + " and with /config-releases/v1/" + releases.prefix() + "#");
 }
@@ -32,7 +33,7 @@ void explain_denial(Context& context, const Arguments& arguments) {
 }
 
 std::vector<Option> with_wait_options(std::vector<Option> options) {
-  options.push_back({.name = "wait", .help = "Wait until the reporting instances have applied the release"});
+  options.push_back({.name = "wait", .help = "Wait until all instances apply the release; abort it if one rejects it"});
   options.push_back({.name = "wait-timeout", .value = "DURATION", .help = "Time limit of --wait", .fallback = "30s"});
   return options;
 }
@@ -44,7 +45,7 @@ std::vector<Option> with_release_options(std::vector<Option> options) {
        {.name = "author", .value = "NAME", .help = "The author, if not --user or the local user"},
        {.name = "dry-run", .help = "Run the checks and print the differences, but write nothing"},
        {.name = "based-on", .value = "RELEASE", .help = "Fail unless this release is live, without drift; 0 for none"},
-       {.name = "force", .help = "Also change keys that may belong to a nested prefix"},
+       {.name = "force", .help = "Also change keys that belong, or may belong, to a nested prefix"},
        {.name = "canary", .value = "PERCENT", .help = "Release only to this share of the instances, until promote"},
        {.name = "canary-label",
         .value = "KEY=VALUE",
@@ -61,9 +62,10 @@ Command config_schema_command() {
                .min_arguments = 2,
                .max_arguments = 2,
                .summary = "Store the schema of a prefix",
-               .details = "Without --document, the schema describes the keys below PREFIX as one object.",
+               .details = "Without --document, the schema describes the keys below PREFIX as one object. With --inherits, it describes the merge of a release and the live keys of those layers, which publishers must then be allowed to read.",
                .example = "conclavectl config schema set config/orders/ schema.json --document app.yaml",
                .options = {{.name = "document", .value = "NAME", .help = "The document that the schema describes"},
+                           {.name = "inherits", .value = "PREFIX", .help = "A lower layer; repeatable, and later ones win"},
                            {.name = "coerce", .help = "Convert values to the types of the schema, as C++ reloaders do"},
                            {.name = "force", .help = "Store it even if the live keys or the canary violate it"}},
                .output = Output::kFixed,
@@ -99,7 +101,8 @@ std::vector<Command> config_commands() {
                   "names end in .json, .yaml, .yml, .toml, .properties or .env must be well-formed. A release has at "
                   "most 100 keys and 512 KiB.\n"
                   "With --encrypt-to, each given key is checked as NAME, encrypted and stored as NAME.age.\n"
-                  "With --wait, a canary is aborted if an instance rejects it or stops reporting.",
+                  "With --wait, a release that an instance rejects is aborted, so the previous values are live again. "
+                  "A canary is also aborted if an instance stops reporting.",
        .example = "conclavectl config publish config/orders/ app.yaml -m 'Raise the pool size' --wait\n"
                   "conclavectl config publish config/nginx/ conf --replace\n"
                   "conclavectl config publish config/nginx/ sites/a.conf=conf/sites/a.conf\n"
@@ -114,6 +117,22 @@ std::vector<Command> config_commands() {
              .help = "Encrypt the given keys to this age public key, or to those in this file; repeatable"},
             {.name = "no-validate", .help = "Skip the syntax check, for templates; a schema still applies"}}),
        .run = explain_denial<run_config_publish>},
+      {.name = "check",
+       .usage = "DIR [NAME]",
+       .min_arguments = 1,
+       .max_arguments = 2,
+       .summary = "Validate a directory without a cluster, and print what a service would get",
+       .details = "Each directory is checked as by publish, and the layers are merged as by a reloader. The command "
+                  "prints each effective value and its layer, but not those of encrypted files. With NAME, it prints "
+                  "that merged file, which with --identity includes its secrets.",
+       .example = "conclavectl config check orders --inherits common --schema schema.json --document app.yaml\n"
+                  "conclavectl config check orders app.yaml --inherits common --identity key.txt",
+       .options = {{.name = "inherits", .value = "DIR", .help = "A lower layer; repeatable, and later ones win"},
+                   {.name = "schema", .value = "FILE", .help = "A JSON Schema for the merged values"},
+                   {.name = "document", .value = "NAME", .help = "The document that the schema describes"},
+                   {.name = "coerce", .help = "Convert values to the types of the schema, as C++ reloaders do"},
+                   {.name = "identity", .value = "FILE", .help = "Decrypt NAME.age with these age identities"}},
+       .run = run_config_check},
       {.name = "rollback",
        .usage = "PREFIX NUMBER",
        .min_arguments = 2,
@@ -181,6 +200,7 @@ std::vector<Command> config_commands() {
                   "OTHER_PREFIX, it compares the live keys of the two prefixes.",
        .example = "conclavectl config diff config/orders/ 6 7\nconclavectl config diff config/orders/ live canary\n"
                   "conclavectl config diff staging/orders/ production/orders/",
+       .options = {{.name = "exit-code", .help = "Exit with 1 if there are differences"}},
        .run = explain_denial<run_config_diff>},
       {.name = "list",
        .summary = "List the prefixes with release data that you may read",

@@ -164,9 +164,8 @@ void run_config_publish(Context& context, const Arguments& arguments) {
   const conclave::ConfigEdit edit = read_edit(arguments, given);
   const conclave::ConfigReleases releases = open_releases(context, arguments);
   const conclave::ReleaseStatus before = releases.status().or_throw();
+  for (const ConfigArgument& argument : given) check_missed_keys(argument, edit, before);
   const conclave::Released released = publish_or_explain(releases, edit, options, before);
-  for (const ConfigArgument& argument : given)
-    warn_of_missed_keys(argument, edit, before, !options.dry_run && !options.canary);
   warn_of_included_drift(before, edit);
   finish_publication(context, releases, released, options, timeout);
 }

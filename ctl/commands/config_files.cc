@@ -23,7 +23,7 @@ bool is_tool_file(const std::string& name) {
   return std::ranges::any_of(kPatterns, [&](const char* pattern) { return fnmatch(pattern, name.c_str(), 0) == 0; });
 }
 
-// Follows symbolic links, as the program that reads the tree would.
+// Follows symbolic links within the tree, such as those of a Kubernetes volume.
 class ConfigTreeReader {
  public:
   using Path = std::filesystem::path;
@@ -52,8 +52,10 @@ class ConfigTreeReader {
 
   void add(const Path& path, const std::string& name) {
     if (is_tool_file(path.filename()) || is_other(path)) return skipped_.push_back(path);
-    if (const Path target = canonical(path); is_symlink(path) && !(target / "").string().starts_with(real_root_))
-      warn(path.string() + " links to " + target.string() + ", outside the directory; that content is included");
+    if (const Path target = canonical(path); !(target / "").string().starts_with(real_root_)) {
+      throw Failure(Exit::kInvalidInput, path.string() + " links to " + target.string() +
+                                             ", outside the directory; remove the link, or replace it with a copy");
+    }
     if (is_directory(path)) return add_directory(path, name + "/");
     if (files_.size() == conclave::kReleaseKeysMax) throw too_many(files_.size(), "files, the limit of a release");
     files_.push_back({.name = name, .path = path, .bytes = read_file(path, conclave::kReleaseBytesMax)});
@@ -127,8 +129,8 @@ std::set<std::string> named_keys(const conclave::ConfigEdit& edit) {
   return keys;
 }
 
-void warn_of_missed_keys(const ConfigArgument& argument, const conclave::ConfigEdit& edit,
-                         const conclave::ReleaseStatus& before, bool published) {
+void check_missed_keys(const ConfigArgument& argument, const conclave::ConfigEdit& edit,
+                       const conclave::ReleaseStatus& before) {
   if (edit.replace) return;
   const std::set<std::string> named = named_keys(edit);
   const bool encrypting = !edit.encrypt_to.empty();
@@ -140,24 +142,20 @@ void warn_of_missed_keys(const ConfigArgument& argument, const conclave::ConfigE
   for (const auto& [key, value] : before.values) {
     if (!named.contains(key) && (conclave::is_encrypted(key, value) ? has_secrets : !encrypting)) untouched.insert(key);
   }
-  bool misplaced = false;
   for (const ConfigFile& file : argument.files) {
     const ConfigFile stored{.name = conclave::stored_name(edit, file.name),
                             .path = conclave::stored_name(edit, file.path)};
     const bool is_new = !before.values.contains(stored.name);
     const std::string key = argument.name.empty() ? intended_key(stored, is_new, argument.is_directory, untouched) : "";
     if (key.empty()) continue;
-    misplaced = true;
-    const std::string undo = is_new && published ? " --remove " + shell_word(stored.name) : "";
     const std::string name(encrypting ? conclave::name_without_age(key).value_or(key) : key);
-    warn(
-        file.path + " becomes the key \"" + stored.name + "\", and \"" + key +
-        "\" keeps its value; to change that one, run: " +
-        config_command_line("publish", before.prefix,
-                            shell_word(name + "=" + file.path) + (encrypting ? " --encrypt-to RECIPIENT" : "") + undo));
+    throw Failure(Exit::kBadArguments,
+                  file.path + " would become the key \"" + stored.name + "\", and \"" + key +
+                      "\" would keep its value; choose the key with NAME=FILE: " + shell_word(name + "=" + file.path) +
+                      " or " + shell_word(file.name + "=" + file.path));
   }
   std::erase_if(untouched, [&](const std::string& key) { return !key.starts_with(argument.name); });
-  if (argument.is_directory && !misplaced && !untouched.empty()) {
+  if (argument.is_directory && !untouched.empty()) {
     warn("these keys are not in " + argument.path +
          " and stay live without --remove or --replace: " + join({untouched.begin(), untouched.end()}, ", "));
   }

@@ -28,8 +28,8 @@ ConfigArgument read_config_argument(const std::string& text);
 // The keys that the edit sets or removes by name.
 std::set<std::string> named_keys(const conclave::ConfigEdit& edit);
 
-// Warns of live keys that stay as they are, although the argument was probably meant to change or remove them.
-void warn_of_missed_keys(const ConfigArgument& argument, const conclave::ConfigEdit& edit,
-                         const conclave::ReleaseStatus& before, bool published);
+// Throws Failure if a file was probably meant for another live key. Warns of live keys that a directory lacks.
+void check_missed_keys(const ConfigArgument& argument, const conclave::ConfigEdit& edit,
+                       const conclave::ReleaseStatus& before);
 
 }  // namespace ctl

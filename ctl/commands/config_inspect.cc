@@ -1,9 +1,10 @@
-// The config commands that read: list, status, get, history, diff and schema get.
+// The config commands that read: list, status, get, history and diff.
 #include <optional>
 
 #include "ctl/commands/config.h"
 #include "ctl/commands/config_layers.h"
 #include "ctl/commands/config_output.h"
+#include "ctl/commands/key_prefixes.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
 
@@ -161,6 +162,7 @@ void run_config_list(Context& context, const Arguments& /*arguments*/) {
                     {"canary", optional_release_json(one.canary)},
                     {"problem", one.problem}});
   }
+  mention_key_prefixes(context, "/config-releases/v1/", "prefixes");
   context.json() ? print_json(list) : context.show_with_header(table);
 }
 
@@ -181,7 +183,8 @@ void run_config_status(Context& context, const Arguments& arguments) {
   if (status.live) print_status_row("Drift:", drift.empty() ? "none" : join(drift, ", "));
   if (status.schema)
     print_status_row("Schema:", "for " + (status.schema->document.empty() ? "all keys" : status.schema->document) +
-                                    (status.schema->coerce ? ", with coercion" : ""));
+                                    (status.schema->coerce ? ", with coercion" : "") +
+ (status.schema->inherits.empty() ? "" : ", over " + join(status.schema->inherits, ", ")));
   print_status_row("Retention:", std::to_string(status.retention));
   print_status_instances(status, arguments.flag("all"));
   explain_status(status);
@@ -248,17 +251,14 @@ void run_config_diff(Context& context, const Arguments& arguments) {
     const conclave::ConfigMap from = read_config_version(releases, words[1], "FROM");
     changes = conclave::diff_config(from, read_config_version(releases, words.size() == 3 ? words[2] : "live", "TO"));
   }
-  if (context.json()) return print_json(config_changes_json(changes));
-  changes.empty() ? print_diagnostic(words.size() == 1 ? "The live keys match the live release" : "No differences")
-                  : print_config_changes(changes);
-}
-
-void run_config_schema_get(Context& context, const Arguments& arguments) {
-  const conclave::ConfigReleases releases = open_releases(context, arguments);
-  const auto schema = releases.schema().or_throw();
-  if (!schema) throw Failure(Exit::kError, releases.prefix() + " has no schema");
-  context.json() ? print_json({{"document", schema->document}, {"text", schema->text}, {"coerce", schema->coerce}})
-                 : print(schema->text);
+  if (context.json()) {
+    print_json(config_changes_json(changes));
+  } else if (changes.empty()) {
+    print_diagnostic(words.size() == 1 ? "The live keys match the live release" : "No differences");
+  } else {
+    print_config_changes(changes);
+  }
+  if (arguments.flag("exit-code") && !changes.empty()) throw Failure(Exit::kError);
 }
 
 }  // namespace ctl

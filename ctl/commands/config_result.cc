@@ -22,12 +22,12 @@ std::string rollout_failure(const std::string& prefix, const conclave::Release& 
   if (rollout.aborted || rollout.outcome == conclave::RolloutOutcome::kSuperseded) return rollout.summary;
   if (release.state == conclave::ReleaseState::kCanary)
     return rollout.summary + "; to end the canary, " + canary_advice(prefix, release);
-  return rollout.summary + "; the release stays live";
+  return rollout.summary + (rollout.outcome == conclave::RolloutOutcome::kFailed ? "" : "; the release stays live");
 }
 
-void print_failed_instances(const conclave::Rollout& rollout) {
+void print_failed_instances(const std::vector<conclave::InstanceAdoption>& instances) {
   std::size_t count = 0;
-  for (const conclave::InstanceAdoption& instance : rollout.instances) {
+  for (const conclave::InstanceAdoption& instance : instances) {
     if (instance.state != conclave::AdoptionState::kApplied && ++count <= kFailedInstancesShownMax)
       print_diagnostic(adoption_text(instance));
   }
@@ -45,19 +45,17 @@ void print_release_warnings(const std::string& prefix, const conclave::Released&
               ? "; to print their values, run: " + config_command_line("get", prefix, "--overwritten-by " + number)
               : ""));
   }
-  if (!released.left_alone.empty()) {
-    warn("these keys are left alone, because they may belong to another prefix inside " + prefix + ": " +
-         join(released.left_alone, ", ") + "; if they are yours, pass --force to publish or rollback");
-  }
 }
 
 // Prints the result of a step, and waits for its adoption if there is a timeout.
 void finish_release(Context& context, const conclave::ConfigReleases& releases, const conclave::Released& released,
                     const std::string& headline, std::optional<std::chrono::milliseconds> timeout) {
   print_release_warnings(releases.prefix(), released);
-  Json json = {{"prefix", releases.prefix()},         {"release", release_json(released.release)},
-               {"created", released.created},         {"changes", config_changes_json(released.changes)},
-               {"overwritten", released.overwritten}, {"left_alone", released.left_alone}};
+  Json json = {{"prefix", releases.prefix()},
+               {"release", release_json(released.release)},
+               {"created", released.created},
+               {"changes", config_changes_json(released.changes)},
+               {"overwritten", released.overwritten}};
   if (!timeout) return context.json() ? print_json(json) : print_line(escape(headline));
   const std::stop_token stop = context.stop();
   if (!context.json()) print_line(escape(headline));
@@ -79,7 +77,7 @@ void finish_release(Context& context, const conclave::ConfigReleases& releases, 
                       config_command_line("status", releases.prefix()) + "\"");
   }
   if (rollout->outcome != conclave::RolloutOutcome::kApplied) {
-    print_failed_instances(*rollout);
+    print_failed_instances(rollout->instances);
     throw Failure(Exit::kError, rollout_failure(releases.prefix(), released.release, *rollout));
   }
   if (!context.json()) print_line(rollout->summary);
@@ -103,7 +101,7 @@ std::string publish_headline(const std::string& prefix, const conclave::Released
   const std::string name = "release " + std::to_string(released.release.number) + " of " + prefix;
   const bool canary = released.release.state == conclave::ReleaseState::kCanary;
   const std::string audience = options.canary ? selector_text(*options.canary) : "";
-  if (!released.created && !canary) return "Nothing to publish: " + name + " is live with this content";
+  if (!released.created && !canary) return "Nothing to publish: " + name + " is already live with this content";
   if (!released.created) return "The canary, " + name + (options.dry_run ? ", would go to " : ", goes to ") + audience;
   return (options.dry_run ? "Would publish " : "Published ") + name + (canary ? " as a canary to " + audience : "") +
          " (" + change_summary(released.changes) + ")";
@@ -115,6 +113,13 @@ void finish_publication(Context& context, const conclave::ConfigReleases& releas
                         const conclave::ReleaseOptions& options, std::optional<std::chrono::milliseconds> timeout) {
   if (options.dry_run && !context.json()) print_config_changes(released.changes);
   finish_release(context, releases, released, publish_headline(releases.prefix(), released, options), timeout);
+  if (timeout || released.created || released.release.state != conclave::ReleaseState::kLive) return;
+  // Repeating a command that has failed must not succeed only because its content has stayed live.
+  const conclave::ReleaseStatus status = releases.status().or_throw();
+  if (status.adoption.rejected == status.canary_adoption.rejected) return;
+  flush_output();
+  print_failed_instances(status.instances);
+  throw Failure(Exit::kError, "instances reject release " + std::to_string(released.release.number));
 }
 
 void finish_promotion(Context& context, const conclave::ConfigReleases& releases, const conclave::Released& released,

@@ -5,6 +5,7 @@
 #include "conclave/discovery.h"
 #include "conclave/service_admin.h"
 #include "ctl/cli/context.h"
+#include "ctl/commands/key_prefixes.h"
 #include "ctl/commands/service_options.h"
 #include "ctl/commands/service_register.h"
 #include "ctl/output/failure.h"
@@ -99,6 +100,7 @@ void run_service_list(Context& context, const Arguments& arguments) {
   if (listing.services.empty() && arguments.given("registry-prefix"))
     warn("there are no services below " + admin.prefix());
   name_unreadable(listing.stray_keys);
+  mention_key_prefixes(context, admin.prefix(), "services");
   for (auto& service : listing.services) {
     select_instances(service, filter);
     if (service.instances.empty() && !filter.tags.empty()) continue;

@@ -1,4 +1,5 @@
 """The Config page in Chromium: comparisons, canaries, schemas, overwritten values and roles."""
+import hashlib
 import json
 import subprocess
 import tempfile
@@ -175,9 +176,35 @@ class Releases(ConsoleTest):
         expect(warning).to_contain_text("db.yaml")
         self.screenshot("rollback")
 
+    def test_a_rejected_release_is_aborted_and_the_draft_stays(self):
+        self.publish("rejected/", "a", "1")
+        rejected = {"release": 2, "digest": hashlib.sha256(b"1:a3:bad").hexdigest(), "reason": "too bad"}
+        self.ctl("put", "/config-releases/v1/rejected/#instance/one", json.dumps(
+            {"version": 1, "labels": {}, "accepts_canary": True, "release": 1, "digest": "", "rejected": rejected}))
+        self.page.goto("/config/values?prefix=rejected/")
+        self.replace_text("Content of a", "bad")
+        self.button("Review and publish").click()
+        self.field("Message").fill("bad")
+        self.button("Publish").click()
+        expect(self.dialog).to_contain_text("the previous values are live again. one: too bad")
+        self.assertEqual(self.value("rejected/a"), "1")
+        self.confirm("Cancel")
+        expect(self.field("Content of a")).to_have_text("bad")
+
+    def test_history_names_live_content_and_a_missing_predecessor(self):
+        for text in "0", "1", "2", "1":
+            self.publish("short/", "a", text)
+        self.ctl("config", "retention", "short/", 3)
+        self.page.goto("/config/release?prefix=short/&number=2")
+        self.expect_text("The previous release is gone")
+        expect(self.page.locator(".diff-line.added")).to_have_count(0)
+        self.button("Roll back to this release").click()
+        expect(self.dialog).to_contain_text("already live")
+        expect(self.button("Roll back")).to_be_disabled()
+
 
 class Publishers(ConsoleTest):
-    def test_publisher_sees_own_prefix_and_leaves_a_nested_one_alone(self):
+    def test_publisher_sees_own_prefix_and_changes_a_nested_one_only_by_force(self):
         member = self.members[0]
         self.publish("other/", "a.txt", "secret")
         accounts.enable_auth(member)
@@ -193,11 +220,13 @@ class Publishers(ConsoleTest):
         expect(self.page.get_by_role("table").get_by_role("link")).to_have_text(["team/"])
         self.page.goto("/config/release?prefix=team/&number=1")
         self.button("Roll back to this release").click()
-        expect(self.dialog.locator(".notice", has_text="left alone")).to_contain_text("a/app.txt")
-        expect(self.dialog.get_by_role("heading", level=3)).to_have_text(["app.txt"])
-        self.screenshot("left-alone")
+        expect(self.dialog).to_contain_text('may belong to a nested prefix: "a/app.txt"')
+        expect(self.button("Roll back")).to_be_disabled()
+        self.screenshot("nested")
+        self.page.get_by_role("checkbox", name="nested prefix").check()
+        expect(self.dialog.get_by_role("heading", level=3)).to_have_text(["a/app.txt", "app.txt"])
         self.confirm("Roll back")
-        self.assertEqual(self.value("team/a/app.txt"), "second")
+        self.assertEqual(self.value("team/a/app.txt"), "")
 
 
 if __name__ == "__main__":

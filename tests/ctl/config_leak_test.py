@@ -66,6 +66,8 @@ class Leaks(PrefixTest):
                                         (COMMON, f"pin: {MARK}", "pin")):
             self.assertIn(reason, self.publish(layer, document, *canary, code=1))
         self.assertIn("is too short", self.publish(OWN, f"password: weak-{MARK}", "--wait", code=1))
+        self.publish(OWN, f"password: weak-{MARK}")
+        self.step("config", "publish", OWN, "--wait", code=1)
         self.inspect()
         self.step("config", "rollback", OWN, 1, "--wait")
         self.publish(OWN, f"password: next-{MARK}\n{MARK}: unread", *canary)

@@ -35,35 +35,39 @@ class TeamsTest(PrefixTest):
         self.assertEqual(self.inner("list").stdout, f"{self.prefix}a/, 1, none\n")
         self.assertIn("begin with other/ and with", self.inner("diff", "other", code=1).stderr)
 
-    def test_the_outer_team_leaves_the_inner_keys_alone(self):
+    def refuses(self, names, *step):
+        before = self.status()["revision"]
+        self.assertIn(f"may belong to a nested prefix: {names};", self.outer(*step, code=1).stderr)
+        self.assertEqual(self.status()["revision"], before)
+
+    def test_the_outer_team_changes_the_inner_keys_only_by_force(self):
         self.outer("publish", "--set", "x=1")
         self.inner("publish", "--set", "y=1", "--set", "removed=1")
-        self.assertIn("a/y: may belong to a nested prefix", self.outer("rollback", 1, code=1).stderr)
         for value in 2, 3:
             self.outer("publish", "--set", f"x={value}")
-        self.assertRegex(self.outer("rollback", 1).stderr, "left alone.*: a/removed, a/y;")
-        self.assertEqual(self.live(), {"x": "1", "a/y": "1", "a/removed": "1"})
-        self.inner("publish", "--set", "y=2", "--replace")
-        self.outer("rollback", 3)
-        self.assertEqual(self.live(), {"x": "3", "a/y": "2"})
-        self.outer("publish", "--replace", "--set", "x=4", "--canary", 1)
-        self.inner("publish", "--set", "y=3", "--set", "z=1")
-        self.outer("promote", "--force")
-        self.assertEqual(self.live(), {"x": "4", "a/y": "3", "a/z": "1"})
+        self.refuses('"a/removed", "a/y"', "rollback", 1)
+        self.outer("rollback", 2)
+        self.inner("publish", "--set", "y=1", "--replace")
+        self.refuses('"a/removed"', "rollback", 3)
+        self.refuses('"a/y"', "publish", "--replace", "--set", "x=4", "--canary", 1)
+        self.outer("publish", "--set", "x=4", "--canary", 1)
+        self.inner("publish", "--set", "y=3")
+        self.assertIn('"a/y"', self.outer("promote", code=1).stderr)
+        self.outer("abort")
 
-        self.config("rollback", 3)
-        self.assertEqual(self.live(), {"x": "3", "a/y": "3", "a/z": "1"})
-        self.assertIn("which has its own releases", self.refused(1, "publish", "--remove", "a/y"))
+        for step in ("rollback", 3), ("publish", "--remove", "a/y"):
+            self.assertIn("which has its own releases", self.refused(1, *step))
+        self.assertEqual(self.live(), {"x": "2", "a/y": "3"})
         self.outer("rollback", 1, "--force")
         self.assertEqual(self.live(), {"x": "1"})
 
     def test_the_inner_team_came_first(self):
         self.inner("publish", "--set", "y=1")
-        self.outer("publish", "--replace", "--set", "x=1")
+        self.refuses('"a/y"', "publish", "--replace", "--set", "x=1")
+        self.outer("publish", "--set", "x=1")
         self.inner("publish", "--set", "y=2")
         self.outer("publish", "--set", "x=2")
-        self.outer("rollback", 1)
-        self.assertEqual(self.live(), {"x": "1", "a/y": "2"})
+        self.refuses('"a/y"', "rollback", 1)
 
     def test_an_inner_rollback_is_not_taken_for_an_outer_promotion(self):
         self.outer("publish", "--set", "x=1")
@@ -71,8 +75,7 @@ class TeamsTest(PrefixTest):
         self.outer("publish", "--set", "x=2")
         self.inner("publish", "--set", "y=2")
         self.inner("rollback", 1)
-        self.outer("rollback", 1)
-        self.assertEqual(self.live(), {"x": "1", "a/y": "1"})
+        self.refuses('"a/y"', "rollback", 1)
 
     def test_the_promotion_of_an_adopted_key_is_rolled_back(self):
         self.ctl("put", self.prefix + "db/host", "1")
@@ -87,7 +90,7 @@ class TeamsTest(PrefixTest):
         self.outer("publish", "--set", "sites/b=1", "--remove", "old/a")
         self.outer("publish", "--set", "promoted/c=1", "--canary", 1)
         self.outer("promote")
-        for name in "sites/a", "promoted/c", "direct":
+        for name in "sites/a", "direct":
             self.ctl("put", self.prefix + name, "hotfix")
         self.ctl("compaction", self.status()["revision"])
         self.outer("rollback", 1)

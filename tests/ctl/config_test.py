@@ -1,5 +1,6 @@
 """conclavectl config, except sync. Lost responses are tested against Conclave and etcd."""
 import base64
+import hashlib
 import http.client
 import http.server
 import json
@@ -165,6 +166,40 @@ class ConfigTest(PrefixTest):
         self.assertEqual(json.loads(done.stdout)["rollout"]["outcome"], "timed out")
         self.assertIn("one: pending; runs release 2", done.stderr)
 
+    def test_a_rejected_release_is_aborted(self):
+        self.config("publish", "--set", "a=1")
+        self.report("one", 1)
+        waiting = self.start_waiting("--set", "a=bad", "--set", "b=1")
+        self.report("one", 1, rejects=2)
+        self.assertIn(b"the previous values are live again\n", waiting.communicate(timeout=TIMEOUT)[1])
+        self.assertEqual((waiting.returncode, self.live()), (1, {"a": "1"}))
+        self.assertRegex(self.config("history"), r"\A2, aborted, .*one rejected it: too many.*\n1, live")
+        self.assertIn("1 of 1 instances applied release 1", self.config("publish", "--set", "a=1", "--wait"))
+        self.assertIn("is already live", self.config("rollback", 1))
+        self.config("publish", "--set", "a=bad", "--set", "b=1", "--canary", 1)
+        for step in ("promote",), ("rollback", 2), ("publish", "--set", "a=bad", "--set", "b=1"):
+            self.ctl.fails(1, "config", step[0], self.prefix, *step[1:], "--wait")
+            self.assertEqual(self.live(), {"a": "1"})
+
+    def test_repeating_rejected_content_is_no_success(self):
+        for value in "1", "bad":
+            self.config("publish", "--set", f"a={value}")
+        self.report("one", 1, rejects=2)
+        for step in ("publish", "--set", "a=bad"), ("publish", "--set", "a=bad", "--wait"), ("rollback", 2):
+            self.assertIn("one: rejected: too many", self.refused(1, *step))
+
+    def test_a_key_prefix_is_named(self):
+        options = "--key-prefix", "prod/"
+        self.ctl(*options, "config", "schema", "set", "config/orders/", self.file("schema.json", "{}"))
+        self.assertIn('under the key prefix "prod/"', self.ctl.fails(1, "config", "publish", "prod/config/orders/", "--set", "a=1"))
+        self.ctl(*options, "put", "/services/orders/1", "{}")
+        self.ctl("put", "config/services/app.yaml", "{}")
+        for batch in range(30):
+            self.ctl("txn", stdin="\n" + "".join(f"put large/{batch}-{i} 1\n" for i in range(100)) + "\n\n")
+        for command in "config", "service":
+            self.assertRegex(self.ctl.run(command, "list").stderr, r"\AOther \w+ are listed with: --key-prefix prod/\n\Z")
+        self.assertEqual(self.ctl.run(*options, "config", "list").stderr, "")
+
     def test_a_killed_publisher_leaves_a_canary_that_status_resolves(self):
         self.config("publish", "--set", "a=1")
         self.report("one", 1)
@@ -184,9 +219,10 @@ class LossyProxy(http.server.ThreadingHTTPServer):
 
     scheme = "http"
 
-    def __init__(self, member, deliver, afterwards):
+    def __init__(self, member, deliver, afterwards, marker=b"request_put"):
         super().__init__(("127.0.0.1", 0), LossyHandler)
         self.port, self.member, self.deliver, self.afterwards, self.lost = self.server_port, member, deliver, afterwards, False
+        self.marker = marker
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
     def __exit__(self, *_):
@@ -208,7 +244,7 @@ class LossyHandler(http.server.BaseHTTPRequestHandler):
 
     def relay(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        if b"request_put" in body and not self.server.lost:
+        if self.server.marker in body and not self.server.lost:
             self.server.lost = self.close_connection = True
             if self.server.deliver:
                 self.forward(body)
@@ -228,8 +264,8 @@ class LostResponseTest(unittest.TestCase):
         with Cluster(program, 1) as cluster:
             ctl = Ctl(cluster)
 
-            def lossy(*arguments, deliver=True, afterwards=lambda: None, code=0):
-                with LossyProxy(next(iter(cluster)), deliver, afterwards) as proxy:
+            def lossy(*arguments, deliver=True, afterwards=lambda: None, code=0, **more):
+                with LossyProxy(next(iter(cluster)), deliver, afterwards, **more) as proxy:
                     output = Ctl([proxy]).run("config", *arguments, code=code).stdout
                     self.assertTrue(proxy.lost)
                     return output
@@ -252,6 +288,17 @@ class LostResponseTest(unittest.TestCase):
                              ["live", "aborted", "aborted"] + ["superseded"] * 5)
             self.assertEqual([(base64.b64decode(kv["value"]), kv["version"]) for kv in ctl.json("get", "app/a")["kvs"]],
                              [(b"8", 4)])
+
+            # Only the abort of the rejected release deletes a key.
+            ctl("config", "publish", "rejected/", "--set", "a=1")
+            rejected = {"release": 2, "digest": hashlib.sha256(b"1:a1:11:b1:1").hexdigest(), "reason": "no"}
+            ctl("put", "/config-releases/v1/rejected/#instance/one", json.dumps(
+                {"version": 1, "labels": {}, "accepts_canary": True, "release": 1, "digest": "", "rejected": rejected}))
+            for deliver in True, False:
+                output = lossy("publish", "rejected/", "--set", "b=1", "--wait", "-w", "json", deliver=deliver, code=1,
+                               marker=b"request_delete_range")
+                self.assertTrue(json.loads(output)["rollout"]["aborted"])
+                self.assertEqual(ctl("get", "--prefix", "rejected/"), "rejected/a\n1\n")
 
             # Retention has removed the evidence, so on etcd the command must not claim either result.
             ctl("config", "retention", "app/", 1)

@@ -15,34 +15,11 @@ namespace {
 
 Result<CanaryRecord> expected_canary(const Store& store, const StateRecord& state, std::optional<std::int64_t> number) {
   if (state.canary && number.value_or(state.canary->number) == state.canary->number) return *state.canary;
+  if (auto sole = store.check_sole_history(); !sole) return fail(sole.error());
   if (!number) return store.refuse(Code::kFailedPrecondition, "no canary is in progress");
   std::string actual = state.canary ? "the canary is " + release_name(state.canary->number) : "none is in progress";
   if (*number == state.live && state.live != 0) actual = "it is live";
   return store.refuse(Code::kAborted, release_name(*number) + " is not the canary: " + actual);
-}
-
-// A step that ends the canary, by aborting or by promoting it.
-Step ending_step(const Store& store, std::int64_t number, bool aborts) {
-  return {.witness = store.keys().release(number),
-          .judge = [number, aborts](const StoredState& now, const std::optional<KeyValue>& stored) {
-            if (now.canary && now.canary->number == number) return Verdict::kNotWritten;
-            const auto record = decode_release(stored ? stored->value : "");
-            if (!record) return Verdict::kUnknown;
-            return record->aborted.has_value() == aborts ? Verdict::kWritten : Verdict::kNotWritten;
-          }};
-}
-
-// For a forced promotion. Changes to keys that were not written since the canary started are the canary's own.
-Result<std::vector<std::string>> leave_newer_nested_keys(const Store& store, const Snapshot& snapshot,
-                                                         std::int64_t canary, Values& values) {
-  const auto record = store.client().get(store.keys().release(canary), {.call = store.call()});
-  if (!record) return fail(record.error());
-  const Revision started = record->value_or(KeyValue{}).create_revision;
-  std::set<std::string> named;
-  for (const auto& [name, revisions] : snapshot.revisions) {
-    if (revisions.modified < started) named.insert(name);
-  }
-  return leave_nested_keys(store, snapshot, named, values);
 }
 
 }  // namespace
@@ -59,21 +36,21 @@ Result<Released> ConfigReleases::promote(std::optional<std::int64_t> number, con
   const std::string name = release_name(canary->number);
   const bool changed = snapshot->digest != canary->base_digest && snapshot->digest != canary->digest;
   if (changed && !options.force) {
+    const auto drifted = drifted_names(store, *snapshot);
+    if (!drifted) return fail(drifted.error());
     return store.refuse(Code::kAborted, "the live keys were changed directly after the canary started, and promoting " +
-                                            name + " would overwrite that; abort it, or force the promotion");
+                                            name + " would overwrite that" +
+                                            (drifted->empty() ? "" : " (" + quoted_names(*drifted) + ")") +
+                                            "; abort it, or force the promotion");
   }
   auto record = store.record(canary->number);
   if (!record) return fail(record.error());
   auto values = store.content(canary->number, canary->digest);
   if (!values) return fail(values.error());
-  Result<std::vector<std::string>> left_alone;
-  if (changed) left_alone = leave_newer_nested_keys(store, *snapshot, canary->number, *values);
-  if (!left_alone) return fail(left_alone.error());
   auto check = check_step(store, *snapshot, *values, {});
   if (!check) return fail(check.error());
   if (!check->problems.empty())
     return store.refuse(Code::kInvalidArgument, name + ": " + join_problems(check->problems) + "; nothing was written");
-  check->left_alone = std::move(*left_alone);
   if (auto saved = save_overwritten(store, *snapshot, check->overwritten, *record); !saved) return fail(saved.error());
 
   StateRecord state = snapshot->state;

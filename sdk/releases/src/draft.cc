@@ -83,6 +83,7 @@ Status add_secret_findings(const Store& store, const ConfigEdit& edit, const Enc
 }  // namespace
 
 Result<Draft> make_draft(const Store& store, const ConfigEdit& edit, DraftOptions options) {
+  if (auto sole = store.check_sole_history(); !sole) return fail(sole.error());
   auto snapshot = store.snapshot();
   if (!snapshot) return fail(snapshot.error());
   if (auto valid = check_new_prefix(store, snapshot->state); !valid) return fail(valid.error());
@@ -99,29 +100,20 @@ Result<Draft> make_draft(const Store& store, const ConfigEdit& edit, DraftOption
 
   const auto& canary = draft.snapshot.state.canary;
   const bool is_canary = canary && canary->digest == digest_of(draft.values);
-  Result<std::vector<std::string>> left_alone;
   if (!options.force && !is_canary) {
     std::set<std::string> named = edit.remove;
     if (!options.rollback) {
       for (const auto& value : set) named.insert(value.first);
     }
-    left_alone = leave_nested_keys(store, draft.snapshot, named, draft.values);
-    if (!left_alone) return fail(left_alone.error());
+    if (auto own = check_nested_keys(store, draft.snapshot, named, draft.values); !own) return fail(own.error());
   }
   const bool is_new = !options.rollback && !is_canary;
   auto check =
       check_step(store, draft.snapshot, draft.values, {.new_names = is_new, .syntax = is_new && edit.check_syntax});
   if (!check) return fail(check.error());
   draft.check = std::move(*check);
-  draft.check.left_alone = std::move(*left_alone);
 
   std::vector<ConfigProblem>& problems = draft.check.problems;
-  if (options.rollback && draft.check.changes.empty()) {
-    // A release would record the drift that the caller wants to undo.
-    for (const std::string& name : draft.check.left_alone)
-      problems.push_back(
-          {.name = name, .message = "may belong to a nested prefix; if it is yours, force the rollback"});
-  }
   for (const std::string& name : edit.remove) {
     if (set.contains(name)) {
       problems.push_back({.name = name, .message = "cannot be both set and removed"});
@@ -147,8 +139,7 @@ Released released_from(Release release, EditCheck check, Revision revision) {
           .changes = std::move(check.changes),
           .revision = revision,
           .warnings = std::move(check.warnings),
-          .overwritten = std::move(check.overwritten),
-          .left_alone = std::move(check.left_alone)};
+          .overwritten = std::move(check.overwritten)};
 }
 
 }  // namespace conclave::inline v1::internal::releases

@@ -1,8 +1,6 @@
 #include "nesting.h"
 
 #include <algorithm>
-#include <iterator>
-#include <map>
 #include <utility>
 
 #include "document/text.h"
@@ -32,52 +30,23 @@ std::string directory_of(const Store& store, const std::string& name) {
   return name.substr(0, name.find_last_of(std::string{'/', store.prefix().back()}) + 1);
 }
 
-// The live keys in subdirectories that no retained release has created or last written.
-Result<std::set<std::string>> unclaimed_keys(const Store& store, const Snapshot& snapshot) {
+// The changed keys in subdirectories that are not known to be this prefix's own.
+Result<std::set<std::string>> doubtful_keys(const Store& store, const Snapshot& snapshot,
+                                            const std::vector<ConfigChange>& changes) {
   const auto records = store.records_by_revision();
   if (!records) return fail(records.error());
-  std::set<std::string> unclaimed;
-  std::multimap<Revision, std::string> creations;
+  std::set<std::string> doubtful;
   for (const auto& [name, revisions] : snapshot.revisions) {
     // A release writes its record and its keys at one revision, and a promotion the state and its keys.
-    if (directory_of(store, name).empty() || records->contains(revisions.created) ||
-        records->contains(revisions.modified) || revisions.modified == snapshot.state.modified)
+    const std::string directory = directory_of(store, name);
+    if (directory.empty() || records->contains(revisions.created) || records->contains(revisions.modified) ||
+        revisions.modified == snapshot.state.modified)
       continue;
-    unclaimed.insert(name);
-    creations.emplace(revisions.created, name);
-  }
-  // A key that an earlier promotion created is in the newest release before its creation.
-  std::int64_t loaded = 0;
-  Result<Values> content;
-  for (const auto& [revision, name] : creations) {
-    const auto next = records->upper_bound(revision);
-    if (next == records->begin()) continue;
-    const ReleaseRecord& record = std::prev(next)->second;
-    if (std::exchange(loaded, record.number) != record.number) content = store.content(record.number, record.digest);
-    if (!content && !is_unreadable_record(content.error())) return fail(content.error());
-    if (content && !record.aborted && content->contains(name)) unclaimed.erase(name);
-  }
-  return unclaimed;
-}
-
-// The names of the changes that may concern a prefix which the user cannot see.
-Result<std::set<std::string>> doubtful_changes(const Store& store, const Snapshot& snapshot,
-                                               const std::vector<ConfigChange>& changes) {
-  const auto unclaimed = unclaimed_keys(store, snapshot);
-  if (!unclaimed) return fail(unclaimed.error());
-  std::set<std::string> doubtful;
-  std::set<std::string> directories;
-  for (const ConfigChange& change : changes) {
-    if (!unclaimed->contains(change.name)) continue;
-    doubtful.insert(change.name);
-    directories.insert(directory_of(store, change.name));
-  }
-  // Where all keys are unclaimed, a key that their owner has removed must not return either.
-  for (const auto& live : snapshot.values) {
-    if (!unclaimed->contains(live.first)) directories.erase(directory_of(store, live.first));
-  }
-  for (const ConfigChange& change : changes) {
-    if (directories.contains(directory_of(store, change.name))) doubtful.insert(change.name);
+    // A key that would return beside this one may have been removed by the same owner.
+    for (const ConfigChange& change : changes) {
+      if (change.name == name || (!change.before && directory_of(store, change.name) == directory))
+        doubtful.insert(change.name);
+    }
   }
   return doubtful;
 }
@@ -97,38 +66,40 @@ Status check_overlap(const Store& store) {
                                                      ", which has releases; nothing was written");
 }
 
-Result<std::vector<std::string>> leave_nested_keys(const Store& store, const Snapshot& snapshot,
-                                                   const std::set<std::string>& named, Values& values) {
+Status check_nested_keys(const Store& store, const Snapshot& snapshot, const std::set<std::string>& named,
+                         const Values& values) {
   std::vector<ConfigChange> changes = diff_config(snapshot.values, values);
   const auto is_named = [&](const ConfigChange& change) { return named.contains(change.name); };
   std::erase_if(changes, [&](const ConfigChange& change) {
     return is_named(change) && directory_of(store, change.name).empty();
   });
-  std::vector<std::string> left;
-  if (changes.empty()) return left;
+  if (changes.empty()) return {};
   const auto nested = other_prefixes(store, {});
   if (!nested) return fail(nested.error());
-  Result<std::set<std::string>> doubtful;
-  if (!nested->complete && !std::ranges::all_of(changes, is_named))
-    doubtful = doubtful_changes(store, snapshot, changes);
-  if (!doubtful) return fail(doubtful.error());
-
-  for (const ConfigChange& change : changes) {
-    const std::string key = store.prefix() + change.name;
-    const auto owner =
-        std::ranges::find_if(nested->names, [&](const std::string& other) { return key.starts_with(other); });
-    const bool owned = owner != nested->names.end();
-    if (owned && is_named(change)) {
-      return store.refuse(Code::kFailedPrecondition, config::quote(change.name) + " belongs to " +
-                                                         config::quote(*owner) +
-                                                         ", which has its own releases; nothing was written");
+  for (const std::string& other : nested->names) {
+    std::set<std::string> owned;
+    for (const ConfigChange& change : changes) {
+      if ((store.prefix() + change.name).starts_with(other)) owned.insert(change.name);
     }
-    if (is_named(change) || !(owned || doubtful->contains(change.name))) continue;
-    values.erase(change.name);
-    if (change.before) values.emplace(change.name, *change.before);
-    left.push_back(change.name);
+    if (owned.empty()) continue;
+    return store.refuse(Code::kFailedPrecondition,
+                        "this would change keys of the nested prefix " + config::quote(other) +
+                            ", which has its own releases: " + quoted_names(owned) + "; nothing was written");
   }
-  return left;
+  std::erase_if(changes, is_named);
+  if (nested->complete || changes.empty()) return {};
+  const auto doubtful = doubtful_keys(store, snapshot, changes);
+  if (!doubtful) return fail(doubtful.error());
+  if (doubtful->empty()) return {};
+  return store.refuse(Code::kFailedPrecondition,
+                      "this would change keys that may belong to a nested prefix: " + quoted_names(*doubtful) +
+                          "; if they are yours, force the change; nothing was written");
+}
+
+std::string quoted_names(const std::set<std::string>& names) {
+  std::string text;
+  for (const std::string& name : names) text.append(text.empty() ? "" : ", ").append(config::quote(name));
+  return text;
 }
 
 }  // namespace conclave::inline v1::internal::releases

@@ -6,7 +6,6 @@
 
 #include <set>
 #include <string>
-#include <vector>
 
 #include "store.h"
 
@@ -15,9 +14,11 @@ namespace conclave::inline v1::internal::releases {
 // For a first release: fails if a prefix that the user may read has releases, and contains this one or lies inside it.
 Status check_overlap(const Store& store);
 
-// Takes back those changes from the live keys to `values` that may concern a nested prefix, and returns their names.
-// A change that the caller has `named` stays, or is refused if the key is known to belong to a nested prefix.
-Result<std::vector<std::string>> leave_nested_keys(const Store& store, const Snapshot& snapshot,
-                                                   const std::set<std::string>& named, Values& values);
+// Fails if the step from the live keys to `values` changes a key of a nested prefix. If the user cannot see the nested
+// prefixes, it also fails for a key that may belong to one, unless the caller has `named` it.
+Status check_nested_keys(const Store& store, const Snapshot& snapshot, const std::set<std::string>& named,
+                         const Values& values);
+
+std::string quoted_names(const std::set<std::string>& names);  // for a message
 
 }  // namespace conclave::inline v1::internal::releases

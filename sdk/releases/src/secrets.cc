@@ -1,8 +1,10 @@
 #include "secrets.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "conclave/fields.h"
+#include "document/text.h"
 #include "formats.h"
 #include "validation.h"
 
@@ -53,11 +55,34 @@ void check_secret(const std::string& name, const std::string& plain, EncryptedEd
     result.warnings.push_back(position_only(std::move(warning), "a probable mistake, such as a repeated name"));
 }
 
+// Requires the length of a key, so that a comment may mention "AGE-SECRET-KEY-1...".
+bool holds_private_key(std::string text) {
+  constexpr std::size_t kKeyDigits = 58;
+  std::erase(text, '\0');  // PowerShell redirects to UTF-16
+  for (char& c : text) c = config::is_letter(c) ? static_cast<char>(c | 0x20) : c;
+  for (const std::string_view label : {"age-secret-key-1", "age-secret-key-pq-1"}) {
+    for (std::size_t at = text.find(label); at != text.npos; at = text.find(label, at + 1)) {
+      const std::string digits = text.substr(at + label.size(), kKeyDigits);
+      if (digits.size() == kKeyDigits && std::ranges::all_of(digits, config::is_alphanumeric)) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 Result<EncryptedEdit> encrypt_edit(const ConfigEdit& edit) {
-  if (edit.encrypt_to.empty()) return EncryptedEdit{.set = edit.set};
   EncryptedEdit result;
+  if (edit.encrypt_to.empty()) {
+    result.set = edit.set;
+    for (const auto& [name, value] : edit.set) {
+      if (!holds_private_key(value)) continue;
+      result.problems.push_back(
+          {.name = name,
+           .message = "holds an age private key, which would open the secrets to all readers; leave it out"});
+    }
+    return result;
+  }
   for (const auto& [name, value] : edit.set) {
     const std::string stored = stored_name(edit, name);
     const auto refuse = [&](const std::string& why) { result.problems.push_back({.name = stored, .message = why}); };

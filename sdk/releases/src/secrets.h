@@ -16,7 +16,7 @@ struct EncryptedEdit {
   std::vector<ConfigProblem> warnings = {};
 };
 
-// Checks `edit.set` in plain text and encrypts it. Without recipients, it is returned unchanged.
+// Checks `edit.set` in plain text and encrypts it. Without recipients, only age private keys are refused.
 Result<EncryptedEdit> encrypt_edit(const ConfigEdit& edit);
 
 // Why the value of NAME.age is not a file that an identity could open.

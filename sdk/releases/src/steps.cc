@@ -97,6 +97,18 @@ Step state_step(const Store& store, const StoredState& before, const StateRecord
   return step;
 }
 
+Step ending_step(const Store& store, std::int64_t number, bool aborts) {
+  return {.witness = store.keys().release(number),
+          .judge =
+              [number, aborts](const StoredState& now, const std::optional<KeyValue>& stored) {
+                if (now.canary && now.canary->number == number) return Verdict::kNotWritten;
+                const auto record = decode_release(stored ? stored->value : "");
+                if (!record) return Verdict::kUnknown;
+                return record->aborted.has_value() == aborts ? Verdict::kWritten : Verdict::kNotWritten;
+              },
+          .aborts = aborts};
+}
+
 std::string default_author(const Client& client) {
   if (const Login* login = Access::core(client).login()) return config::printable(login->user(), 200);
   std::array<char, 4096> buffer{};

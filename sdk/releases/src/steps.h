@@ -28,6 +28,9 @@ void make_live(StateRecord& state, std::int64_t number, const std::string& diges
 // A step that only replaces the state.
 Step state_step(const Store& store, const StoredState& before, const StateRecord& after);
 
+// A step that aborts a release, or promotes the canary. The caller adds the transaction.
+Step ending_step(const Store& store, std::int64_t number, bool aborts);
+
 std::string default_author(const Client& client);
 
 }  // namespace conclave::inline v1::internal::releases

@@ -6,6 +6,7 @@
 #include "client/core.h"
 #include "codec/codec.h"
 #include "document/text.h"
+#include "key_prefixes.h"
 #include "runtime/retry.h"
 
 namespace conclave::inline v1::internal::releases {
@@ -30,15 +31,13 @@ Result<TxnResult> with_ranges(Result<TxnResult> result, std::size_t count) {
   return fail(Code::kInternal, "the response to a transaction does not match its operations");
 }
 
-// Runs a transaction of ranges. Unlike Client::commit, it is retried after a leader change or a lost response.
-Result<TxnResult> read_ranges(const Client& client, const Txn& txn, const CallOptions& call) {
-  Core& core = Access::core(client);
-  auto reply = core.call(txn_request(core.keys(), txn, Effect::kNone), call);
-  if (!reply) return fail(reply.error());
-  return with_ranges(take_txn(*reply, core.keys()), txn.then_ops().size());
-}
-
 }  // namespace
+
+Result<TxnResult> read_ranges(const Store& store, const KeySpace& space, const Txn& txn) {
+  auto reply = Access::core(store.client()).call(txn_request(space, txn, Effect::kNone), store.call());
+  if (!reply) return fail(reply.error());
+  return with_ranges(take_txn(*reply, space), txn.then_ops().size());
+}
 
 Store::Store(const Client& client, std::string prefix, const CallOptions& call)
     : client_(client),
@@ -87,7 +86,7 @@ Result<Snapshot> Store::snapshot(bool with_reports) const {
   txn.then(op::get(keys_.state()), op::get(keys_.schema()),
            op::range({.key = prefix_, .prefix = true, .limit = kLiveKeysReadMax}));
   if (with_reports) txn.then(op::range({.key = keys_.instances(), .prefix = true}));
-  const auto read = read_ranges(client_, txn, call());
+  const auto read = read_ranges(*this, Access::core(client_).keys(), txn);
   if (!read) return fail(read.error());
   auto state = state_from(*read->results[0].range());
   if (!state) return fail(state.error());
@@ -118,7 +117,7 @@ Result<Snapshot> Store::snapshot(bool with_reports) const {
 Result<std::vector<Release>> Store::history() const {
   Txn txn;
   txn.then(op::get(keys_.state()), op::range({.key = keys_.releases(), .prefix = true}));
-  const auto read = read_ranges(client_, txn, call());
+  const auto read = read_ranges(*this, Access::core(client_).keys(), txn);
   if (!read) return fail(read.error());
   const auto state = state_from(*read->results[0].range());
   if (!state) return fail(state.error());
@@ -161,7 +160,14 @@ Result<std::map<Revision, ReleaseRecord>> Store::records_by_revision() const {
   return records;
 }
 
+Status Store::check_sole_history() const {
+  Status checked = sole_history_ ? Status{} : check_other_key_prefixes(*this);
+  sole_history_ = checked.has_value();
+  return checked;
+}
+
 Result<Revision> Store::commit(Step step) const {
+  if (auto sole = step.aborts ? Status{} : check_sole_history(); !sole) return fail(sole.error());
   step.txn.otherwise(op::get(keys_.state()), op::get(step.witness));
   const auto unconfirmed = [](Error error) {
     error.outcome = Outcome::kMayHaveHappened;

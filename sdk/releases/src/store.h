@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "codec/key_space.h"
 #include "conclave/config_releases.h"
 #include "config/release_layout.h"
 #include "runtime/clock.h"
@@ -47,6 +48,7 @@ struct Step {
   // After a lost response, `judge` gets the current state and the current value of this key.
   std::string witness = {};
   std::function<Verdict(const StoredState&, const std::optional<KeyValue>&)> judge = nullptr;
+  bool aborts = false;  // it withdraws a release, which is allowed even if the keys have another history
 };
 
 class Store {
@@ -73,6 +75,9 @@ class Store {
   // The retained releases, by the revision that created them.
   Result<std::map<Revision, ReleaseRecord>> records_by_revision() const;
 
+  // Fails if the same keys have releases or a schema under another key prefix. It reads them once per call.
+  Status check_sole_history() const;
+
   // Applies the step at most once, repeating it after a lost response. kAborted if its compares fail.
   Result<Revision> commit(Step step) const;
 
@@ -86,7 +91,12 @@ class Store {
   const std::chrono::milliseconds request_timeout_;
   const TimePoint deadline_;
   const std::stop_token stop_;
+  mutable bool sole_history_ = false;
 };
+
+// Runs a transaction of ranges below `space`. Unlike Client::commit, it is retried after a leader change or a lost
+// response.
+Result<TxnResult> read_ranges(const Store& store, const KeySpace& space, const Txn& txn);
 
 Release release_from(const ReleaseRecord& record, const StateRecord& state);
 std::optional<ReleaseSchema> schema_of(const Snapshot& snapshot);

@@ -1,10 +1,12 @@
 // ConfigReleases::wait. It polls, because each poll is a consistent view of the state, the live keys and all reports.
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "adoption.h"
 #include "document/text.h"
+#include "restore.h"
 #include "runtime/retry.h"
 #include "store.h"
 
@@ -85,17 +87,44 @@ std::optional<RolloutOutcome> outcome_of(const AdoptionCounts& counts, bool cana
   return timed_out ? std::optional(RolloutOutcome::kTimedOut) : std::nullopt;
 }
 
+std::string abort_reason(const InstanceAdoption& culprit) {
+  return config::printable(culprit.id, 256) + (culprit.state == AdoptionState::kRejected ? " rejected it: " : " ") +
+         config::printable(culprit.reason, 512);
+}
+
 void abort_failed_canary(const ConfigReleases& releases, std::int64_t number, Rollout& rollout) {
   const auto culprit = std::ranges::find_if(rollout.instances, [](const InstanceAdoption& one) {
     return one.state == AdoptionState::kRejected || one.state == AdoptionState::kGone;
   });
   if (culprit == rollout.instances.end()) return;
-  const std::string reason = config::printable(culprit->id, 256) +
-                             (culprit->state == AdoptionState::kRejected ? " rejected it: " : " ") +
-                             config::printable(culprit->reason, 512);
-  const auto aborted = releases.abort(number, reason);
+  const auto aborted = releases.abort(number, abort_reason(*culprit));
   rollout.aborted = aborted.has_value();
   rollout.summary += aborted ? "; the canary was aborted" : "; aborting the canary failed: " + aborted.error().message;
+}
+
+// An instance that disappears may just be stopping, and one that was rejecting the previous values gains nothing from
+// them. A canary that another client has promoted is that client's step. `earlier` are the reports at the step.
+void abort_rejected_release(const Store& store, const Released& released, const Snapshot& snapshot,
+                            const std::vector<KeyValue>& earlier, Rollout& rollout) {
+  const std::string previous = digest_of(values_before(snapshot.values, released.changes));
+  std::set<std::string> rejecting;
+  for (const KeyValue& report : earlier) {
+    const auto rejected = decode_report(report.value).value_or(ReportRecord{}).rejected;
+    if (rejected && rejected->digest == previous) rejecting.insert(report.key);
+  }
+  const auto culprit = std::ranges::find_if(rollout.instances, [&](const InstanceAdoption& one) {
+    return one.state == AdoptionState::kRejected && !rejecting.contains(one.id);
+  });
+  if (culprit == rollout.instances.end() || released.changes.empty() || released.release.state != ReleaseState::kLive) {
+    rollout.summary += "; the release stays live";
+    if (!released.changes.empty() && culprit == rollout.instances.end() && rollout.counts.rejected != 0)
+      rollout.summary += ", because those instances also rejected the previous values";
+    return;
+  }
+  const auto restored = restore_previous(store, released, abort_reason(*culprit));
+  rollout.aborted = restored.has_value();
+  rollout.summary += restored ? "; the release was aborted, and the previous values are live again"
+                              : "; restoring the previous values failed: " + restored.error().message;
 }
 
 }  // namespace
@@ -109,6 +138,7 @@ Result<Rollout> ConfigReleases::wait(const Released& released, const RolloutOpti
   const internal::TimePoint deadline = internal::after(options.timeout);
   RolloutTracker tracker(number);
   bool seeded = released.revision == Revision{};
+  std::vector<KeyValue> earlier;
   std::optional<AdoptionCounts> reported;
 
   // Returns nothing while the rollout is still open.
@@ -126,7 +156,8 @@ Result<Rollout> ConfigReleases::wait(const Released& released, const RolloutOpti
     if (!seeded) {  // an instance may have exited between the commit and this first poll
       const auto before = store.reports(released.revision);
       if (!before && before.error().code != Code::kOutOfRange) return fail(before.error());
-      if (before) tracker.update(*before, *snapshot);
+      if (before) earlier = *before;
+      tracker.update(earlier, *snapshot);
       seeded = true;
     }
     tracker.update(snapshot->reports, *snapshot);
@@ -145,8 +176,10 @@ Result<Rollout> ConfigReleases::wait(const Released& released, const RolloutOpti
                                                          " reporting instances is selected for it");
     }
     if (*outcome == RolloutOutcome::kTimedOut) rollout.summary.insert(0, "timed out: ");
-    if (*outcome == RolloutOutcome::kFailed && canary && options.abort_on_failure)
-      abort_failed_canary(*this, number, rollout);
+    if (*outcome == RolloutOutcome::kFailed && options.abort_on_failure) {
+      canary ? abort_failed_canary(*this, number, rollout)
+             : abort_rejected_release({client_, prefix_, {}}, released, *snapshot, earlier, rollout);
+    }
     return std::optional(std::move(rollout));
   };
 

@@ -308,6 +308,47 @@ TEST_F(Releases, StaysWithinTheKeyPrefix) {
   EXPECT_EQ(ConfigReleases::list(tenant).or_throw().size(), 1u);
 }
 
+TEST_F(Releases, KeysHaveOneHistoryAcrossKeyPrefixes) {
+  const auto at = [&](const std::string& key_prefix, const std::string& name) {
+    ClientOptions options = server().options();
+    options.key_prefix = key_prefix;
+    return ConfigReleases::open(Client::open(options).or_throw(), name).or_throw();
+  };
+  const ConfigEdit edit{.set = {{"workers", "80"}}};
+  const auto refuses = [&](const ConfigReleases& second, const std::string& message) {
+    const Code code = Code::kFailedPrecondition;
+    expect_refusal(code, message, [&] { return second.publish(edit, {.force = true}); });
+    expect_refusal(code, message, [&] { return second.check(edit); });
+    expect_refusal(code, message, [&] { return second.rollback(1); });
+    expect_refusal(code, message, [&] { return second.promote(); });
+    expect_refusal(code, message, [&] { return second.abort(); });
+    expect_refusal(code, message, [&] { return second.set_schema({.text = "{}"}); });
+    expect_refusal(code, message, [&] { return second.set_retention(2); });
+  };
+  // Reports are no history, and do not hide one.
+  for (const char* name : {"app/a/", "app/orders/", "free/"})
+    (void)client.put("prod/" + internal::releases::Keys(name).instance("i"), "").or_throw();
+  at("prod/", "app/orders/").set_schema({.text = kWorkersSchema}).or_throw();
+  for (const char* name : {"prod/app/orders/", "prod/app/orders/db/", "prod/app/", "prod/"})
+    refuses(at("", name), R"(as "app/orders/" under the key prefix "prod/")");
+  refuses(at("prod", "/app/orders/"), R"(under the key prefix "prod/")");
+  for (const char* name : {"prod/app/orders-eu/", "prod/free/"}) EXPECT_TRUE(at("", name).publish(edit));
+  refuses(at("prod/", "free/"), R"(as "prod/free/" without a key prefix)");
+}
+
+TEST_F(Releases, RefusesAnAgePrivateKeyInPlainText) {
+  const std::string digits(58, 'Q');
+  std::string utf16 = "\xff\xfe";
+  for (const char c : "AGE-SECRET-KEY-1" + digits) utf16.append({c, '\0'});
+  for (const std::string& text : {"# AGE-SECRET-KEY-1...\nAGE-SECRET-KEY-1" + digits, "AGE-SECRET-KEY-PQ-1" + digits,
+                                  "key: age-secret-key-1" + digits + "\n", utf16}) {
+    expect_refusal(Code::kInvalidArgument, "k: holds an age private key", [&] {
+      return releases.publish({.set = {{"k", text}}, .check_syntax = false});
+    });
+  }
+  publish({{"README", "The key begins with AGE-SECRET-KEY-1, and belongs in /etc/orders/, not into this directory."}});
+}
+
 TEST(ReleasePermissions, TwoPrefixPermissionsSuffice) {
   testing::AuthServer secured;
   const AuthRange live = AuthRange::prefix("config/app/");

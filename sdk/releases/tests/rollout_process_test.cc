@@ -110,15 +110,94 @@ TEST_F(ReleaseRollout, WaitsForEveryInstance) {
   EXPECT_EQ(rollout.summary, "2 of 2 instances applied release 2");
 }
 
-TEST_F(ReleaseRollout, AFailedLiveReleaseNamesAllFailuresAndStays) {
+TEST_F(ReleaseRollout, ARejectedLiveReleaseNamesAllFailuresAndIsAborted) {
   for (const char* id : {"a", "b", "c"}) runs(id, 1, old_values);
   const Released released = publish(new_values);
   rejects("a", 2, new_values);
   const Rollout rollout = wait(released, [&] { exits("b"), runs("c", 2, new_values); });
   EXPECT_EQ(rollout.outcome, RolloutOutcome::kFailed);
-  EXPECT_EQ(rollout.summary, "1 of 3 instances applied release 2, 1 rejected it, 1 stopped reporting");
+  EXPECT_EQ(rollout.summary,
+            "1 of 3 instances applied release 2, 1 rejected it, 1 stopped reporting; the release was aborted, and the "
+            "previous values are live again");
   EXPECT_EQ(rollout.instances.at(0).reason, "a: too new");
-  EXPECT_EQ(live(), new_values);
+  EXPECT_TRUE(rollout.aborted);
+  EXPECT_EQ(live(), old_values);
+  EXPECT_EQ(history(), "2 aborted, 1 live");
+  EXPECT_EQ(releases.get(2).or_throw().release.note, "a rejected it: a: too new");
+  // Programs written for 0.5.0 roll back themselves.
+  EXPECT_FALSE(releases.rollback(1).or_throw().created);
+  EXPECT_TRUE(releases.publish({.set = {{"a", "fixed"}}, .based_on = {.release = 1}}));
+}
+
+TEST_F(ReleaseRollout, AnAbortRestoresDirectWritesEvenAgainstTheSchema) {
+  const ConfigMap drifted = {{"a", "hotfix"}, {"removed", "1"}};
+  const ConfigMap next = {{"a", "new"}, {"added", "1"}};
+  for (const auto& [name, value] : drifted) put(name, value);
+  releases.set_schema({.text = R"({"required": ["added"]})"}, {.force = true}).or_throw();
+  const Released released = releases.publish({.set = next, .replace = true}).or_throw();
+  rejects("a", 2, next);
+  compact();
+  EXPECT_TRUE(wait(released).aborted);
+  EXPECT_EQ(live(), drifted);
+  EXPECT_EQ(status().drift.size(), 2u);
+}
+
+TEST_F(ReleaseRollout, ARejectedFirstReleaseLeavesNone) {
+  (void)client.del(keys.base(), {.prefix = true}).or_throw();
+  for (const ConfigMap& before : {old_values, ConfigMap{}}) {
+    const Released released = publish(new_values);
+    rejects("a", released.release.number, new_values);
+    EXPECT_TRUE(wait(released).aborted);
+    EXPECT_EQ(live(), before);
+    EXPECT_FALSE(status().live);
+    del("a");
+  }
+  EXPECT_EQ(history(), "2 aborted, 1 aborted");
+}
+
+TEST_F(ReleaseRollout, ARejectedPromotionOrRollbackIsAborted) {
+  releases.set_retention(1).or_throw();
+  start_canary(new_values);
+  rejects("a", 2, new_values);
+  EXPECT_TRUE(wait(releases.promote().or_throw()).aborted);
+  EXPECT_TRUE(wait(releases.rollback(2).or_throw()).aborted);
+  EXPECT_EQ(live(), old_values);
+  EXPECT_EQ(history(), "3 aborted, 1 live");
+}
+
+TEST_F(ReleaseRollout, AnAbortNeverUndoesAnotherClientsChange) {
+  const std::vector<std::function<void()>> changes = {[&] {
+                                                        publish({{"b", "theirs"}});
+                                                      },
+                                                      [&] {
+                                                        start_canary({{"b", "theirs"}});
+                                                      },
+                                                      [&] { put("b", "direct"); }};
+  for (const auto& change : changes) {
+    (void)releases.abort();
+    (void)releases.publish({.set = old_values, .replace = true}).or_throw();
+    const Released released = publish(new_values);
+    rejects("a", released.release.number, new_values);
+    Revision changed{};
+    const Rollout rollout = wait(released, [&] { change(), changed = revision(); });
+    EXPECT_FALSE(rollout.aborted);
+    EXPECT_THAT(rollout.summary, ::testing::HasSubstr("restoring the previous values failed"));
+    EXPECT_EQ(revision(), changed);
+  }
+}
+
+TEST_F(ReleaseRollout, ALiveReleaseStaysUnlessItCausedARejection) {
+  runs("stops", 1, old_values);
+  rejects("broken", 1, old_values);
+  const Released released = publish(new_values);
+  rejects("broken", 2, new_values);
+  exits("stops");
+  EXPECT_THAT(wait(released).summary, ::testing::EndsWith("also rejected the previous values"));
+  rejects("a", 2, new_values);
+  EXPECT_FALSE(releases.wait(released, {.abort_on_failure = false}).or_throw().aborted);
+  const Rollout repeated = wait(publish(new_values));
+  EXPECT_EQ(repeated.outcome, RolloutOutcome::kFailed);
+  EXPECT_EQ(history(), "2 live, 1 superseded");
 }
 
 TEST_F(ReleaseRollout, NoInstancesIsNoSuccess) {

@@ -291,11 +291,17 @@ export interface GetRoutes {
   // Also succeeds for a prefix without keys or releases.
   "/api/config": [{ prefix: string }, ConfigStatus];
   "/api/config/history": [{ prefix: string }, { releases: Release[] }]; // newest first
-  // `changes`: from the retained release before it. `overwritten`: the directly written values that it replaced.
+  // `changes`: from the release before it, unless that is gone. `overwritten`: the direct writes that it replaced.
   "/api/config/release": [
     { prefix: string; number: number },
-    { release: Release; values: ConfigValue[]; changes: ConfigChange[]; overwritten: ConfigValue[] },
+    { release: Release; values: ConfigValue[]; changes: ConfigChange[] | null; overwritten: ConfigValue[] },
   ];
+}
+
+/** Without `created`, the release existed already. */
+interface Released {
+  number: number;
+  created: boolean;
 }
 
 export interface PostRoutes {
@@ -315,11 +321,11 @@ export interface PostRoutes {
     { problems: ConfigProblem[]; warnings: ConfigProblem[]; changes: ConfigChange[]; overwritten: string[] },
   ];
   "/api/config/rollback/check": [
-    ConfigBase & { number: number },
-    { changes: ConfigChange[]; overwritten: string[]; warnings: ConfigProblem[]; left_alone: string[] },
+    ConfigBase & { number: number; force: boolean },
+    { changes: ConfigChange[]; overwritten: string[]; warnings: ConfigProblem[]; created: boolean },
   ];
-  "/api/config/publish": [ConfigEdit & { message: string; canary: CanarySelector | null }, Release];
-  "/api/config/rollback": [ConfigBase & { number: number; message: string }, Release];
+  "/api/config/publish": [ConfigEdit & { message: string; canary: CanarySelector | null }, Released];
+  "/api/config/rollback": [ConfigBase & { number: number; message: string; force: boolean }, Released];
   // `base` is the schema that was edited.
   "/api/config/schema": [
     { prefix: string; base: ConfigSchema | null } & (
@@ -329,6 +335,6 @@ export interface PostRoutes {
     Done,
   ];
   "/api/config/widen": [ConfigBase & { number: number; canary: CanarySelector }, Done];
-  "/api/config/promote": [{ prefix: string; number: number }, Done];
+  "/api/config/promote": [{ prefix: string; number: number }, Released];
   "/api/config/abort": [{ prefix: string; number: number }, Done];
 }

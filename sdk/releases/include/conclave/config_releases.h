@@ -9,7 +9,8 @@
 //
 //   kAborted             a concurrent change; read the status and try again
 //   kInvalidArgument     the values fail validation or exceed a limit
-//   kFailedPrecondition  a canary is in progress, or the prefix overlaps another one that has releases
+//   kFailedPrecondition  a canary is in progress, or the keys belong or may belong to another prefix with releases,
+//                        under any ClientOptions::key_prefix
 //   kNotFound            the release does not exist or is no longer retained
 //   kDataLoss, kUnimplemented  a stored record is malformed or has an unknown version; the message names its key
 //
@@ -31,6 +32,7 @@
 #include "conclave/age.h"
 #include "conclave/call.h"
 #include "conclave/client.h"
+#include "conclave/config_layers.h"
 #include "conclave/config_publisher.h"
 #include "conclave/result.h"
 #include "conclave/types.h"
@@ -93,8 +95,11 @@ std::string to_string(const ConfigProblem& problem);  // "app.yaml: line 3: pool
 struct ReleaseSchema {
   std::string document = {};  // the name of the document that it describes; empty: all keys as one object
   std::string text = {};      // JSON Schema
-  // Check values as a reloader does, so that `hosts: a` is an array. Set for the schemas that version 0.2.0 stored.
+  // Check values only as a reloader does, so that `hosts: a` is an array. Set for schemas that version 0.2.0 stored.
   bool coerce = false;
+  // Lower layers, as in ConfigOptions::inherits. The schema describes the merge of their live keys and the release, so
+  // publishers need permission to read them.
+  std::vector<std::string> inherits = {};
 };
 
 // Selects, among the instances that accept canaries, `percent` of those that have all `labels`. Set at least one.
@@ -193,8 +198,17 @@ struct EditCheck {
   // As in Released.
   std::vector<ConfigProblem> warnings = {};
   std::vector<std::string> overwritten = {};
-  std::vector<std::string> left_alone = {};
 };
+
+// Without a cluster, checks each layer as its first publish() would, and their merge against the schema. With
+// identities, the schema also sees the decrypted values. Only `problems` and `warnings` are set, and their names begin
+// with the layer's prefix. kInvalidArgument: there is no layer, or the schema cannot be used.
+Result<EditCheck> check_config(const std::vector<ConfigLayer>& layers, const std::optional<ReleaseSchema>& schema = {},
+                               const std::vector<AgeIdentity>& identities = {});
+
+// Returns why `conclavectl config sync` could not write the key `name` as a file beside `values`. A release cannot
+// add such a key.
+std::optional<std::string> file_name_problem(const std::string& name, const ConfigMap& values);
 
 struct ReleaseOptions {
   std::string message = {};
@@ -224,8 +238,6 @@ struct Released {
   std::vector<ConfigProblem> warnings = {};  // probable mistakes that do not prevent a release
   // Keys whose direct changes the step undoes. A canary does so when it is promoted.
   std::vector<std::string> overwritten = {};
-  // Keys that the step would have changed, but that belong, or may belong, to a nested prefix with its own releases.
-  std::vector<std::string> left_alone = {};
 };
 
 enum class RolloutOutcome : std::uint8_t {
@@ -242,12 +254,12 @@ struct Rollout {
   std::string summary = {};                      // "12 of 12 instances applied release 7"
   std::vector<InstanceAdoption> instances = {};  // those that should run the release, ordered by state, then by ID
   AdoptionCounts counts = {};
-  bool aborted = false;  // wait() aborted the canary
+  bool aborted = false;  // wait() aborted the release, and the previous values are live
 };
 
 struct RolloutOptions {
   std::chrono::milliseconds timeout = std::chrono::seconds(30);
-  bool abort_on_failure = true;  // abort a canary as soon as an instance rejects it or disappears
+  bool abort_on_failure = true;                                      // see ConfigReleases::wait
   std::function<void(const AdoptionCounts&)> on_progress = nullptr;  // in the calling thread, when a count changes
   std::stop_token stop = {};                                         // kCancelled; the release stays as it is
 };
@@ -290,6 +302,9 @@ class [[nodiscard]] ConfigReleases {
                         const CallOptions& call = {}) const;
 
   // Waits for the reporting instances that should run the release. Success is `outcome == RolloutOutcome::kApplied`.
+  // A canary is aborted as soon as an instance rejects it or disappears. A live release is aborted if an instance
+  // rejects it that was not rejecting the previous values: `released.changes` are undone and the previous release is
+  // live again, unless another client has changed the prefix since.
   Result<Rollout> wait(const Released& released, const RolloutOptions& options = {}) const;
 
   Result<std::optional<ReleaseSchema>> schema(const CallOptions& call = {}) const;

@@ -40,8 +40,9 @@ export function PublishDialog({ prefix, draft, onMessage, onPublished, onConflic
       canary: canary ? selectorOf(selector.percent, labelsOf(selector.labels)) : null,
     };
     try {
-      const { number } = await write("/api/config/publish", request);
-      toast(canary ? `Started a canary of release ${number}` : `Published release ${number}`);
+      const { number, created } = await write("/api/config/publish", request);
+      if (!created && !canary) toast(`These values are already live as release ${number}`);
+      else toast(canary ? `Started a canary of release ${number}` : `Published release ${number}`);
       onPublished();
     } catch (thrown) {
       if (asApiError(thrown).status === 409) onConflict();

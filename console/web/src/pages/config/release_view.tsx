@@ -98,7 +98,10 @@ export function ReleaseView({ status, number }: { status: ConfigStatus; number: 
                   </details>
                 </Notice>
               )}
-              {view === "Changes" ? (
+              {view === "Changes" && !details.changes && (
+                <p class="muted">The previous release is gone, so this shows the content instead of the changes.</p>
+              )}
+              {view === "Changes" && details.changes ? (
                 <Changes changes={details.changes} ifNone="This release has the same values as the one before it." />
               ) : (
                 <Content values={details.values} />
