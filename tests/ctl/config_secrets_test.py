@@ -151,8 +151,8 @@ class Secrets(PrefixTest):
         nested = self.file("secrets/tls/key.pem", "key")
         for arguments in ((plain,), (secrets, *self.encrypt)) * 2:
             self.assertEqual(self.warnings("publish", *arguments), "")
-        self.assertIn(f"tls/key.pem={nested} --encrypt-to RECIPIENT --remove key.pem.age",
-                      self.warnings("publish", nested, *self.encrypt))
+        self.assertIn(f"tls/key.pem={nested} or key.pem={nested}", self.refused(128, "publish", nested, *self.encrypt))
+        self.config("publish", f"key.pem={nested}", *self.encrypt)
         nested.unlink()
         self.assertIn("--replace: key.pem.age, tls/key.pem.age\n", self.warnings("publish", secrets, *self.encrypt))
         self.config("publish", secrets, "--replace", *self.encrypt)
