@@ -1,9 +1,11 @@
 // Copies the tree that toml++ parsed into a value tree.
 #include "conclave/toml.h"
 
+#include <algorithm>
 #include <cmath>
 #include <locale>
 #include <sstream>
+#include <vector>
 
 #include "document/reader.h"
 #include "document/tree_builder.h"
@@ -52,9 +54,12 @@ class TomlConverter {
  private:
   Status add_table(const library::table& table, Position position) {
     if (auto opened = builder_.open(Value::Kind::kMapping, position); !opened) return opened;
-    for (const auto& [name, member] : table) {
-      builder_.key(std::string(name.str()), start_of(name.source()));
-      if (auto added = add(member); !added) return added;
+    std::vector<std::pair<const library::key*, const library::node*>> members;  // the library sorts them by name
+    for (const auto& [name, member] : table) members.emplace_back(&name, &member);
+    std::ranges::stable_sort(members, std::less<>(), [](const auto& member) { return member.first->source().begin; });
+    for (const auto& [name, member] : members) {
+      builder_.key(std::string(name->str()), start_of(name->source()));
+      if (auto added = add(*member); !added) return added;
     }
     return builder_.close();
   }

@@ -1,6 +1,7 @@
 #include "composer.h"
 
 #include <algorithm>
+#include <format>
 #include <map>
 #include <optional>
 #include <vector>
@@ -15,10 +16,23 @@ using Kind = Value::Kind;
 using Type = YamlEvent::Type;
 
 constexpr std::string_view kStandardTags = "tag:yaml.org,2002:";
+constexpr std::string_view kMappingTag = "tag:yaml.org,2002:map";
 
 // The tag as people write it: "!!str", "!secret".
 std::string short_tag(const std::string& tag) {
   return tag.starts_with(kStandardTags) ? "!!" + tag.substr(kStandardTags.size()) : tag;
+}
+
+// The tag in a form that needs no %TAG directive.
+std::string written_tag(std::string_view tag) {
+  const bool standard = tag.starts_with(kStandardTags);
+  const bool local = tag.starts_with('!');
+  std::string text = standard ? "!!" : local ? "!" : "!<";
+  for (const char c : tag.substr(standard ? kStandardTags.size() : local ? 1 : 0)) {
+    const bool literal = is_alphanumeric(c) || std::string_view("-;/?:@&=+$_.~*'()").contains(c);
+    text += literal ? std::string(1, c) : std::format("%{:02X}", static_cast<unsigned char>(c));
+  }
+  return standard || local ? text : text + '>';
 }
 
 bool is_null_text(std::string_view text) {
@@ -112,7 +126,8 @@ class Composer {
     } else if (added.type == Type::kAlias) {
       const auto anchor = anchors_.find(added.anchor);
       const bool cyclic = anchor != anchors_.end() && steps_[anchor->second].end == 0;
-      if (cyclic && lenient()) return record({.type = Type::kScalar, .position = added.position, .plain = true});
+      if (cyclic && lenient() && !builder_.verbatim())
+        return record({.type = Type::kScalar, .position = added.position, .plain = true});
       if (anchor == anchors_.end() || cyclic) {
         return error_at(added.position,
                         "the alias " + ErrorText::value("*" + printable(added.anchor)) +
@@ -121,7 +136,11 @@ class Composer {
       step.target = anchor->second;
     } else {
       auto kind = kind_of(added);
-      if (lenient() && kind.value_or(Kind::kUntyped) == Kind::kUntyped) kind = core_kind_of(added);
+      if (builder_.verbatim() && added.type == Type::kScalar && kind != Kind::kNull) {
+        kind = added.plain ? Kind::kUntyped : Kind::kString;
+      } else if (lenient() && kind.value_or(Kind::kUntyped) == Kind::kUntyped) {
+        kind = core_kind_of(added);
+      }
       if (!kind) {
         return fail(builder_.with_path(
             error_at(added.position, "the tag " + ErrorText::value(printable(short_tag(added.tag))) +
@@ -150,16 +169,19 @@ class Composer {
     }
     if (builder_.expects_key() && event.type != Type::kScalar) {
       constexpr std::string_view kProblem = "a mapping key is not a scalar; quote text that starts with { or [";
-      if (!lenient()) return error_at(event.position, kProblem);
+      if (!lenient() || builder_.verbatim()) return error_at(event.position, kProblem);
       builder_.lenient()->add(event.position, kProblem);
     } else if (builder_.expects_key()) {
       if (event.text == "<<" && ((event.plain && event.tag.empty()) || short_tag(event.tag) == "!!merge")) {
         builder_.merge_key(event.position);
+      } else if (builder_.verbatim() && !event.tag.empty() && short_tag(event.tag) != "!!str") {
+        return error_at(event.position, "a mapping key has a tag, which a merge would lose");
       } else {
         builder_.key(event.text, event.position, event.plain && event.tag.empty());
       }
       return {};
     }
+    if (builder_.verbatim() && !event.tag.empty() && event.tag != kMappingTag) builder_.tag(written_tag(event.tag));
     if (event.type != Type::kScalar) return builder_.open(step.kind, event.position);
     if (step.kind == Kind::kBoolean)
       return builder_.scalar(step.kind, *parse_bool(event.text) ? "true" : "false", event.position);
@@ -175,7 +197,6 @@ class Composer {
 }  // namespace
 
 Result<Documents> compose_yaml(const YamlEvents& next, const DocumentLimits& limits, Warnings* lenient) {
-  if (lenient != nullptr) *lenient = {};
   return Composer(limits, lenient).compose(next);
 }
 

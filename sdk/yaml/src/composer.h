@@ -10,7 +10,7 @@ namespace conclave::inline v1::internal::config {
 
 using YamlEvents = std::function<Result<YamlEvent>()>;
 
-// Returns the documents that are not empty; a second one is an error. With `lenient`, whose content is replaced, there
+// Returns the documents that are not empty; a second one is an error. With `lenient`, there
 // may be any number, unknown tags are ignored, and unquoted scalars get the types of the YAML 1.2 core schema.
 Result<Documents> compose_yaml(const YamlEvents& next, const DocumentLimits& limits, Warnings* lenient);
 

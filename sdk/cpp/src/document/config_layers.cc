@@ -24,7 +24,13 @@ Status add_layer(SetContent& content, const std::vector<std::string>& prefixes, 
   for (const auto& [name, text] : values) {
     if (belongs_to_inner_layer(prefixes, prefixes[rank], name)) continue;
     const Origin origin{prefixes[rank], name, rank};
-    const auto plain_name = identities.empty() || is_ordinary_age(text) ? std::nullopt : name_without_age(name);
+    auto plain_name = name_without_age(name);
+    if (plain_name && (identities.empty() ? !is_age_file(text) : is_ordinary_age(text))) plain_name.reset();
+    if (plain_name && identities.empty()) {
+      Error error = invalid("cannot decrypt it: no identity is given; set identity_file, or pass --identity").value();
+      error.code = Code::kPermissionDenied;
+      return at_key(origin, std::move(error));
+    }
     auto plain = plain_name ? age_decrypt(text, identities) : Result<std::string>(text);
     if (!plain) {
       const ErrorText problem = "cannot decrypt it: " + plain.error().message +
@@ -40,7 +46,7 @@ Status add_layer(SetContent& content, const std::vector<std::string>& prefixes, 
   return {};
 }
 
-Result<std::string> effective_text(const std::string& name, const std::vector<Source>& sources) {
+Result<std::string> effective_text(const std::string& name, const std::vector<Source>& sources, SetBudget& budget) {
   const auto id = format_id_of(name);
   if (!id || sources.size() == 1) return sources.back().text;
   const DocumentFormat* const format = linked_format(*id);
@@ -50,7 +56,7 @@ Result<std::string> effective_text(const std::string& name, const std::vector<So
                                           .message = "cannot be merged with " + key_of(sources.front().origin) +
                                                      " without conclave/" + component + ".h and its library"});
   }
-  auto text = merge_texts(*format, name, sources);
+  auto text = merge_texts(*format, name, sources, budget);
   if (text) return text;
   const Origin* const faulty = origin_of(text.error());
   const Origin origin = faulty != nullptr ? *faulty : sources.back().origin;
@@ -64,15 +70,15 @@ Result<ConfigSet> merge_layers(const std::vector<ConfigLayer>& layers, Revision 
                                const std::vector<AgeIdentity>& identities) {
   namespace config = internal::config;
   auto content = std::make_shared<config::SetContent>();
-  content->slash_optional = !layers.empty() && !layers.back().prefix.ends_with('/');
   std::vector<std::string> prefixes(layers.size());
   std::ranges::transform(layers, prefixes.begin(), &ConfigLayer::prefix);
   for (std::size_t i = 0; i < layers.size(); ++i) {
     if (auto added = config::add_layer(*content, prefixes, i, layers[i].values, identities); !added)
       return fail(added.error());
   }
+  config::SetBudget budget;
   for (const auto& [name, sources] : content->sources) {
-    auto text = config::effective_text(name, sources);
+    auto text = config::effective_text(name, sources, budget);
     if (!text) return fail(config::without_secrets(std::move(text.error()), *content));
     content->values.emplace_hint(content->values.end(), name, std::move(*text));
   }
@@ -82,15 +88,16 @@ Result<ConfigSet> merge_layers(const std::vector<ConfigLayer>& layers, Revision 
 std::vector<EffectiveValue> effective_values(const ConfigSet& set) {
   namespace config = internal::config;
   std::vector<EffectiveValue> values;
+  config::SetBudget budget;
   for (const auto& [key, sources] : config::SetAccess::content(set).sources) {
     const auto id = config::format_id_of(key);
     const config::DocumentFormat* const format = id ? config::linked_format(*id) : nullptr;
-    auto tree = format != nullptr ? config::merge_trees(*format, key, sources, config::kFileLimits) : config::Value();
-    if (format == nullptr || !tree || !tree->is(config::Value::Kind::kMapping)) {
+    auto trees = format != nullptr ? config::merge_documents(*format, key, sources, budget) : config::Documents();
+    if (format == nullptr || !trees || trees->size() != 1 || !trees->front().is(config::Value::Kind::kMapping)) {
       values.push_back({.key = key, .value = *set.find(key), .layer = sources.back().origin.layer});
       continue;
     }
-    const auto document = config::content_of(std::move(*tree), format->layout);
+    const auto document = config::content_of(std::move(trees->front()), format->layout);
     std::multimap<std::string_view, const config::Value*> nodes;
     for (const auto& [name, text] : document->values) nodes.emplace(name, document->node(name));
     for (const config::AmbiguousName& other : document->ambiguous) nodes.emplace(other.name, other.second);

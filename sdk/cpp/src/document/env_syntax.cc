@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/document.h"
+#include "document/flat_merge.h"
 #include "document/reader.h"
 #include "document/tree_builder.h"
 
@@ -19,8 +20,8 @@ bool is_shell_word(std::string_view word) {
 
 class EnvParser {
  public:
-  EnvParser(std::string_view text, const DocumentLimits& limits, Warnings* lenient = nullptr)
-      : rest_(text), size_(text.size()), positions_(text), builder_(limits, lenient) {}
+  EnvParser(std::string_view text, const DocumentLimits& limits, Warnings* lenient = nullptr, FlatFile* file = nullptr)
+      : rest_(text), size_(text.size()), positions_(text), builder_(limits, lenient), file_(file) {}
 
   Result<Value> parse() {
     Status status = builder_.open(Value::Kind::kMapping, {});
@@ -47,7 +48,8 @@ class EnvParser {
   bool next_is(std::string_view characters) const {
     return !rest_.empty() && characters.find(rest_.front()) != characters.npos;
   }
-  Position position() { return positions_.at(size_ - rest_.size()); }
+  std::size_t offset() const { return size_ - rest_.size(); }
+  Position position() { return positions_.at(offset()); }
   void skip(std::string_view characters) {
     rest_.remove_prefix(std::min(rest_.find_first_not_of(characters), rest_.size()));
   }
@@ -64,8 +66,10 @@ class EnvParser {
 
   Status entry() {
     const Position start = position();
+    const std::size_t begin = offset();
     std::string_view name = take_name();
     const bool exported = name == "export" && !next_is("=");
+    const std::size_t name_begin = exported ? offset() : begin;
     if (exported) name = take_name();
     const bool continues = std::exchange(continued_, false);
     const auto allowed = [](char c) { return is_alphanumeric(c) || c == '_' || c == '.' || c == '-'; };
@@ -80,6 +84,13 @@ class EnvParser {
         return error_at(start, "expected NAME=value, but found " + (name.empty() ? "no name" : quote_value(name)));
       const std::string_view rest = take_until("\r\n");
       continued_ = (rest.empty() ? name : rest).ends_with('\\');
+      if (file_ == nullptr) return {};
+      if (continues && !file_->entries.empty() && file_->entries.back().end == statement_end_) {
+        file_->entries.back().end = offset();
+      } else if (file_->statement.line == 0) {
+        file_->statement = start;
+      }
+      statement_end_ = offset();
       return {};
     }
     const std::size_t first = rest_.find_first_not_of(kBlanks);
@@ -87,6 +98,8 @@ class EnvParser {
     const bool backticks = lenient() && opening == '`' && rest_.find('`', first + 1) != rest_.npos;
     auto value = opening == '"' || opening == '\'' || backticks ? quoted_value() : plain_value();
     if (!value) return fail(std::move(value.error()));
+    statement_end_ = offset();
+    if (file_ != nullptr) file_->entries.push_back({std::string(name), begin, name_begin, offset()});
     builder_.key(std::string(name), start);
     return builder_.scalar(Value::Kind::kUntyped, std::move(*value), start);
   }
@@ -135,7 +148,9 @@ class EnvParser {
   const std::size_t size_;
   PositionFinder positions_;
   TreeBuilder builder_;
-  bool continued_ = false;  // the previous line ended in a backslash, which only some programs take literally
+  FlatFile* const file_;
+  std::size_t statement_end_ = 0;  // of the previous one
+  bool continued_ = false;         // the previous line ended in a backslash, which only some programs take literally
 };
 
 Result<Value> parse_env(std::string_view text, const DocumentLimits& limits) { return EnvParser(text, limits).parse(); }
@@ -146,6 +161,15 @@ Result<Documents> parse_lenient_env(std::string_view text, const DocumentLimits&
   // The strict reading comes first, because it takes a backtick literally.
   if (auto strict = parse_env(text, limits); strict) return single_document(std::move(strict));
   return single_document(EnvParser(text, limits, &warnings).parse());
+}
+
+Result<FlatFile> divide_env(std::string text) {
+  FlatFile file{.text = std::move(text)};
+  if (EnvParser(file.text, kFileLimits, nullptr, &file).parse()) return file;
+  file.entries.clear();
+  Warnings ignored;
+  if (auto tree = EnvParser(file.text, kFileLimits, &ignored, &file).parse(); !tree) return fail(tree.error());
+  return file;
 }
 
 const DocumentFormat& env_format() noexcept {

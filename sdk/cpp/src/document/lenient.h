@@ -1,5 +1,6 @@
 // Reads each format as other programs commonly do, without the restrictions that binding to fields needs.
-// Publishers use this to decide whether a file is well-formed, and to check it against a schema.
+// Publishers use this to decide whether a file is well-formed and to check it against a schema, and readers to merge
+// it.
 #pragma once
 
 #include <string_view>
@@ -14,6 +15,11 @@ namespace conclave::inline v1::internal::config {
 // The first few findings that are well-formed but often a mistake. A parser that is given one reads leniently.
 class Warnings {
  public:
+  // `verbatim` is for a tree that is written out again. YAML then keeps its tags and the spelling of its scalars, and
+  // what the tree cannot represent is an error.
+  explicit Warnings(bool verbatim = false) : verbatim_(verbatim) {}
+
+  bool verbatim() const { return verbatim_; }
   bool full() const { return items_.size() == kItemsMax; }
   void add(Position position, const ErrorText& problem) {
     if (!full()) items_.push_back(error_at(position, problem).value());
@@ -22,6 +28,7 @@ class Warnings {
 
  private:
   static constexpr std::size_t kItemsMax = 3;
+  bool verbatim_;
   std::vector<Error> items_;
 };
 

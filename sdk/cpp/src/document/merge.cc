@@ -1,60 +1,88 @@
 #include "document/merge.h"
 
 #include <algorithm>
-#include <iterator>
-#include <map>
+#include <set>
+#include <tuple>
 #include <utility>
 
 #include "conclave/fields.h"
+#include "document/flat_merge.h"
+#include "document/overlay.h"
 #include "document/writers.h"
 
 namespace conclave::inline v1::internal::config {
 namespace {
 
-bool is_written_null(const Value& value) { return value.is(Value::Kind::kNull) && !value.text.empty(); }
+// A failed export leaves a blank file, which must not pass for a layer without settings.
+Status check_not_blank(const Source& source) {
+  const auto text = decode_document(source.text, kFileLimits.bytes_max);
+  if (text || is_eight_bit_text(source.text)) return {};
+  return from_origin(&source.origin, text.error());
+}
 
-void lay_over(Value& lower, Value upper) {
-  if (upper.is(Value::Kind::kNull) && upper.text.empty()) return;  // its members are probably commented out
-  if (!lower.is(Value::Kind::kMapping) || !upper.is(Value::Kind::kMapping)) {
-    lower = std::move(upper);
-    return;
-  }
-  std::vector<Value::Member> merged;
-  auto below = lower.members.begin();
-  for (Value::Member& member : upper.members) {
-    while (below != lower.members.end() && below->first < member.first) merged.push_back(std::move(*below++));
-    if (below != lower.members.end() && below->first == member.first) {
-      lay_over(below->second, std::move(member.second));
-      if (!is_written_null(below->second)) merged.push_back(std::move(*below));
-      ++below;
+Result<Documents> read_source(const DocumentFormat& format, std::string_view name, const Source& source) {
+  if (auto usable = check_not_blank(source); !usable) return fail(usable.error());
+  Warnings verbatim(true);
+  return read_leniently(format, name, source.text, verbatim, &source.origin);
+}
+
+Result<FlatFile> divide(const DocumentFormat& format, std::string text) {
+  return format.id == FormatId::kEnv ? divide_env(std::move(text)) : divide_properties(std::move(text));
+}
+
+Result<FlatFile> divide_source(const DocumentFormat& format, const Source& source) {
+  if (auto usable = check_not_blank(source); !usable) return fail(usable.error());
+  auto text = is_eight_bit_text(source.text) ? source.text : decode_text(source.text);
+  auto file = text ? divide(format, std::move(*text)) : fail(text.error());
+  if (!file) return from_origin(&source.origin, std::move(file.error()));
+  file->statement.origin = &source.origin;
+  return file;
+}
+
+Result<std::string> merge_flat(const DocumentFormat& format, const std::vector<Source>& sources) {
+  Result<std::string> text;
+  for (const Source& source : sources) {
+    const auto upper = divide_source(format, source);
+    if (!upper) return fail(upper.error());
+    const auto lower = divide(format, std::move(*text));
+    if (!lower) return fail(lower.error());
+    if (&source == &sources.front()) {
+      text = upper->text;
     } else {
-      merged.push_back(std::move(member));
+      text = format.id == FormatId::kEnv ? merge_env(*lower, *upper) : merge_properties(*lower, *upper);
     }
+    if (!text) break;
   }
-  std::move(below, lower.members.end(), std::back_inserter(merged));
-  lower.members = std::move(merged);
-  lower.position = upper.position;
+  return text;
 }
 
-// Programs disagree about the quoting of flat formats, so each entry that is in effect keeps its own lines.
-Result<std::string> effective_lines(const DocumentFormat& format, std::string_view name, const Source& source,
-                                    const Value& merged) {
-  const auto own = read_file(format, name, source.text, kFileLimits, &source.origin);
-  if (!own) return fail(own.error());
-  std::map<std::uint32_t, bool> keeps_from;
-  for (const auto& [key, value] : own->members)
-    keeps_from[value.position.line] = merged.find(key)->position.origin == &source.origin;
-  const std::string text = decode_text(source.text).value();
-  PositionFinder positions(text);
-  std::string kept;
-  bool keeps = true;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    if (const auto entry = keeps_from.find(positions.at(at).line); entry != keeps_from.end()) keeps = entry->second;
-    if (keeps) kept += text[at];
+// Turns the entries that later sources override into comments, so that a placeholder such as ${PASSWORD} is no error.
+std::vector<std::string> without_overridden(const DocumentFormat& format, const std::vector<Source>& sources) {
+  std::vector<std::string> texts(sources.size());
+  std::set<std::string, std::less<>> overridden;
+  for (std::size_t i = sources.size(); i-- > 0;) {
+    auto file = divide_source(format, sources[i]).value_or(FlatFile{.text = sources[i].text});
+    for (const FlatFile::Entry& entry : file.entries) {
+      if (!overridden.contains(list_name(entry.name))) continue;
+      for (std::size_t at = entry.begin; at < entry.end; ++at) {
+        if (file.text[at] != '\r' && file.text[at] != '\n') file.text[at] = '#';
+      }
+    }
+    for (const FlatFile::Entry& entry : file.entries) overridden.emplace(list_name(entry.name));
+    texts[i] = std::move(file.text);
   }
-  // The empty line ends a value whose last line has a continuation.
-  return kept + (kept.ends_with('\n') ? "\n" : "\n\n");
+  return texts;
 }
+
+// A lost colon turns a YAML mapping into one text, which must neither hide the other layers nor vanish below them.
+Status lay_document_over(Value& lower, Value upper) {
+  if (lower.is(Value::Kind::kMapping) != upper.is(Value::Kind::kMapping))
+    return check_is_mapping(lower.is(Value::Kind::kMapping) ? upper : lower);
+  lay_over(lower, std::move(upper));
+  return {};
+}
+
+bool has_settings(const Value& document) { return !document.is(Value::Kind::kMapping) || !document.members.empty(); }
 
 }  // namespace
 
@@ -71,37 +99,76 @@ bool has_own_keys(const std::vector<std::string>& layers, const std::string& lay
 
 bool is_ordinary_age(std::string_view value) { return parse_double(value) || parse_duration(value); }
 
+Status SetBudget::charge(const Documents& documents) {
+  const std::size_t bytes_max = kFileLimits.expanded_bytes_max.value_or(0);
+  for (const Value& document : documents) {
+    add(document, 0);
+    if (values_ <= kFileLimits.values_max && bytes_ <= bytes_max) continue;
+    return error_at({.origin = document.position.origin},
+                    "the documents together have more than " + std::to_string(kFileLimits.values_max) + " values or " +
+                        std::to_string(bytes_max) + " bytes, with aliases expanded");
+  }
+  return {};
+}
+
+void SetBudget::add(const Value& value, std::size_t path_bytes) {
+  ++values_;
+  bytes_ += path_bytes + value.text.size() + (value.tag ? value.tag->size() : 0);
+  for (const Value& item : value.items) add(item, path_bytes + 2);
+  for (const auto& [name, member] : value.members) add(member, path_bytes + 1 + name.size());
+}
+
 Result<Value> merge_trees(const DocumentFormat& format, std::string_view name, const std::vector<Source>& sources,
                           const DocumentLimits& limits) {
-  Value merged;
-  for (const Source& source : sources) {
-    auto tree = read_file(format, name, source.text, limits, &source.origin);
+  const bool is_layered = sources.size() > 1;
+  std::vector<std::string> texts;
+  if (is_layered && format.layout == Layout::kFlat) texts = without_overridden(format, sources);
+  Value merged{.kind = Value::Kind::kMapping};
+  for (std::size_t i = 0; i < sources.size(); ++i) {
+    const Source& source = sources[i];
+    auto tree = read_file(format, name, texts.empty() ? source.text : texts[i], limits, &source.origin);
+    if (!tree && is_layered && read_source(format, name, source).value_or(Documents(1)).empty()) continue;  // comments
     if (!tree) return tree;
-    if (&source == &sources.front()) {
+    if (!has_settings(merged)) {
       merged = std::move(*tree);
-      continue;
+    } else if (auto laid = lay_document_over(merged, std::move(*tree)); !laid) {
+      return fail(laid.error());
     }
-    // A lost colon turns a YAML mapping into one text, which must neither hide the other layers nor vanish below them.
-    if (merged.is(Value::Kind::kMapping) != tree->is(Value::Kind::kMapping))
-      return fail(check_is_mapping(merged.is(Value::Kind::kMapping) ? *tree : merged).error());
-    lay_over(merged, std::move(*tree));
   }
   return merged;
 }
 
-Result<std::string> merge_texts(const DocumentFormat& format, std::string_view name,
-                                const std::vector<Source>& sources) {
-  const auto merged = merge_trees(format, name, sources, kFileLimits);
-  if (!merged) return fail(merged.error());
-  if (format.id == FormatId::kJson) return write_json(*merged);
-  if (format.id == FormatId::kYaml) return write_yaml(*merged);
-  if (format.id == FormatId::kToml) return write_toml(*merged);
-  std::string text;
+Result<Documents> merge_documents(const DocumentFormat& format, std::string_view name,
+                                  const std::vector<Source>& sources, SetBudget& budget) {
+  Documents merged;
   for (const Source& source : sources) {
-    const auto lines = effective_lines(format, name, source, *merged);
-    if (!lines) return fail(lines.error());
-    text += *lines;
+    auto documents = read_source(format, name, source);
+    if (!documents) return documents;
+    if (auto charged = budget.charge(*documents); !charged) return fail(charged.error());
+    if (std::ranges::none_of(*documents, has_settings)) continue;
+    if (merged.empty()) {
+      merged = std::move(*documents);
+    } else if (merged.size() > 1 || documents->size() > 1) {
+      const auto [several, other] = merged.size() > 1 ? std::tie(merged, *documents) : std::tie(*documents, merged);
+      return error_at(several[1].position, "a file with several documents cannot be merged with " +
+                                               key_of(*other.front().position.origin) + "; use another file name");
+    } else if (auto laid = lay_document_over(merged.front(), std::move(documents->front())); !laid) {
+      return fail(laid.error());
+    }
   }
+  if (merged.empty()) merged.push_back({.kind = Value::Kind::kMapping});
+  return merged;
+}
+
+Result<std::string> merge_texts(const DocumentFormat& format, std::string_view name, const std::vector<Source>& sources,
+                                SetBudget& budget) {
+  if (format.layout == Layout::kFlat) return merge_flat(format, sources);
+  const auto merged = merge_documents(format, name, sources, budget);
+  if (!merged) return fail(merged.error());
+  if (format.id == FormatId::kJson) return write_json(merged->front());
+  if (format.id == FormatId::kToml) return write_toml(merged->front());
+  std::string text;
+  for (const Value& document : *merged) text.append(text.empty() ? "" : "---\n").append(write_yaml(document));
   return text;
 }
 

@@ -16,13 +16,28 @@ bool has_own_keys(const std::vector<std::string>& layers, const std::string& lay
 // Whether the value of a key NAME.age is a number or a duration, as that of "cache.max.age" is, and so no secret.
 bool is_ordinary_age(std::string_view value);
 
-// Mappings merge recursively, null removes, and anything else replaces. A YAML key that is followed by nothing changes
-// nothing.
+// Limits the documents of one set together, with their aliases expanded, to what kFileLimits allows for one.
+class SetBudget {
+ public:
+  Status charge(const Documents& documents);
+
+ private:
+  void add(const Value& value, std::size_t path_bytes);
+
+  std::size_t values_ = 0;
+  std::size_t bytes_ = 0;
+};
+
+// The merged tree for binding, which reads each source strictly. lay_over() has the rules.
 Result<Value> merge_trees(const DocumentFormat& format, std::string_view name, const std::vector<Source>& sources,
                           const DocumentLimits& limits);
 
-// The same as a document in that format.
-Result<std::string> merge_texts(const DocumentFormat& format, std::string_view name,
-                                const std::vector<Source>& sources);
+// The same for any well-formed sources. The result has several documents only if a single source has settings.
+Result<Documents> merge_documents(const DocumentFormat& format, std::string_view name,
+                                  const std::vector<Source>& sources, SetBudget& budget);
+
+// The merged file.
+Result<std::string> merge_texts(const DocumentFormat& format, std::string_view name, const std::vector<Source>& sources,
+                                SetBudget& budget);
 
 }  // namespace conclave::inline v1::internal::config

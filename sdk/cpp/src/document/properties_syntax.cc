@@ -7,6 +7,7 @@
 
 #include "conclave/document.h"
 #include "conclave/text.h"
+#include "document/flat_merge.h"
 #include "document/reader.h"
 #include "document/tree_builder.h"
 
@@ -17,8 +18,9 @@ namespace {
 
 class PropertiesParser {
  public:
-  PropertiesParser(std::string_view text, const DocumentLimits& limits, Warnings* lenient = nullptr)
-      : rest_(text), size_(text.size()), positions_(text), builder_(limits, lenient) {}
+  PropertiesParser(std::string_view text, const DocumentLimits& limits, Warnings* lenient = nullptr,
+                   FlatFile* file = nullptr)
+      : rest_(text), size_(text.size()), positions_(text), builder_(limits, lenient), file_(file) {}
 
   bool done() const { return rest_.empty(); }
 
@@ -32,7 +34,9 @@ class PropertiesParser {
         const std::string_view comment = rest_.substr(0, rest_.find_first_of("\r\n"));
         rest_.remove_prefix(comment.size());
         // Spring's document separator.
-        if (lenient() && !indented && comment.substr(1, comment.find_last_not_of(kBlanks)) == "---") break;
+        if (!lenient() || indented || comment.substr(1, comment.find_last_not_of(kBlanks)) != "---") continue;
+        if (file_ != nullptr) file_->separator = std::min(file_->separator, offset() - comment.size());
+        break;
       } else {
         status = entry();
       }
@@ -46,7 +50,8 @@ class PropertiesParser {
   static constexpr std::string_view kBlanks = " \t\f";
 
   bool lenient() const { return builder_.lenient() != nullptr; }
-  Position position() { return positions_.at(size_ - rest_.size()); }
+  std::size_t offset() const { return size_ - rest_.size(); }
+  Position position() { return positions_.at(offset()); }
   bool next_is(std::string_view characters) const {
     return !rest_.empty() && characters.find(rest_.front()) != characters.npos;
   }
@@ -69,6 +74,7 @@ class PropertiesParser {
 
   Status entry() {
     const Position start = position();
+    const std::size_t begin = offset();
     auto name = token("=: \t\f\r\n");
     if (!name) return fail(std::move(name.error()));
     skip_blanks();
@@ -80,6 +86,7 @@ class PropertiesParser {
     skip_blanks();
     auto value = token("\r\n");
     if (!value) return fail(std::move(value.error()));
+    if (file_ != nullptr) file_->entries.push_back({*name, begin, begin, offset()});
     builder_.key(std::move(*name), start);
     return builder_.scalar(Value::Kind::kUntyped, std::move(*value), start);
   }
@@ -138,6 +145,7 @@ class PropertiesParser {
   const std::size_t size_;
   PositionFinder positions_;
   TreeBuilder builder_;
+  FlatFile* const file_;
 };
 
 Result<Value> parse_properties(std::string_view text, const DocumentLimits& limits) {
@@ -157,8 +165,18 @@ Result<Documents> parse_lenient_properties(std::string_view text, const Document
   return documents;
 }
 
+Result<FlatFile> divide_properties(std::string text) {
+  FlatFile file{.text = std::move(text)};
+  Warnings ignored;
+  for (PropertiesParser parser(file.text, kFileLimits, &ignored, &file); !parser.done();) {
+    if (auto section = parser.parse(); !section) return fail(section.error());
+  }
+  return file;
+}
+
 const DocumentFormat& properties_format() noexcept {
-  static constexpr DocumentFormat kFormat{FormatId::kProperties, Layout::kFlat, parse_properties, parse_lenient_properties};
+  static constexpr DocumentFormat kFormat{FormatId::kProperties, Layout::kFlat, parse_properties,
+                                          parse_lenient_properties};
   return kFormat;
 }
 

@@ -7,7 +7,9 @@
 #include <tuple>
 #include <utility>
 
+#include "conclave/age.h"
 #include "conclave/fields.h"
+#include "conclave/text.h"
 #include "document/jsonc.h"
 
 namespace conclave::inline v1::internal::config {
@@ -68,6 +70,12 @@ Result<std::string> decode_within(std::string_view bytes, const DocumentLimits& 
   return decode_document(bytes, limits.bytes_max);
 }
 
+std::string utf8_from_latin1(std::string_view bytes) {
+  std::u16string units;
+  for (const unsigned char byte : bytes) units += byte;
+  return utf8_from_utf16(units);
+}
+
 constinit std::atomic<const DocumentFormat*> linked_yaml = nullptr;
 constinit std::atomic<const DocumentFormat*> linked_toml = nullptr;
 
@@ -94,6 +102,7 @@ std::optional<FormatId> format_id_of(std::string_view name) {
   for (const auto& [known, id] : kExtensions) {
     if (equals_ignoring_case(extension, known)) return id;
   }
+  if (name.substr(name.rfind('/') + 1).starts_with(".env.") && !name_without_age(name)) return FormatId::kEnv;
   return std::nullopt;
 }
 
@@ -110,9 +119,32 @@ Result<Value> read_file(const DocumentFormat& format, std::string_view name, std
   auto text = decode_within(bytes, limits);
   if (text && format.id == FormatId::kJson) text = plain_json(name, std::move(*text));
   auto tree = text ? format.syntax(*text, limits) : fail(text.error());
+  if (!text && format.layout == Layout::kFlat && bytes.size() <= limits.bytes_max && is_eight_bit_text(bytes)) {
+    // The encoding of comments does not matter.
+    const auto is_text = [](const Value::Member& entry) { return is_utf8(entry.first) && is_utf8(entry.second.text); };
+    if (auto raw = format.syntax(bytes, limits); raw && std::ranges::all_of(raw->members, is_text))
+      tree = std::move(raw);
+  }
   if (!tree) return from_origin(origin, std::move(tree.error()));
   if (origin != nullptr) set_origin(*tree, origin);
   return tree;
+}
+
+Result<Documents> read_leniently(const DocumentFormat& format, std::string_view name, std::string_view bytes,
+                                 Warnings& warnings, const Origin* origin) {
+  const bool is_latin1 = format.layout == Layout::kFlat && is_eight_bit_text(bytes);
+  auto text = is_latin1 ? utf8_from_latin1(bytes) : decode_text(bytes);
+  if (text && format.id == FormatId::kJson) {
+    if (trim_value(*text).empty())
+      return error_at({.origin = origin}, "the document is empty; for no settings, write {}");
+    text = plain_json(name, std::move(*text));
+  }
+  auto documents = text ? format.lenient_syntax(*text, kFileLimits, warnings) : fail(text.error());
+  if (!documents) return from_origin(origin, std::move(documents.error()));
+  for (Value& document : *documents) {
+    if (origin != nullptr) set_origin(document, origin);
+  }
+  return documents;
 }
 
 Status check_is_mapping(const Value& document) {

@@ -41,14 +41,18 @@ struct DocumentFormat {
 constexpr DocumentLimits kFileLimits{.bytes_max = std::size_t{16} << 20U,
                                      .depth_max = 100,
                                      .values_max = 300'000,
-                                     .expanded_bytes_max = std::size_t{64} << 20U};
+                                     .expanded_bytes_max = std::size_t{16} << 20U};
 
-std::optional<FormatId> format_id_of(std::string_view name);  // by its extension, in any letter case
+std::optional<FormatId> format_id_of(std::string_view name);  // by its extension, in any letter case, or ".env.*"
 const DocumentFormat* linked_format(FormatId id);             // null unless the program has it; see link_format()
 
 // Parses the document of one key. Its positions refer to `origin`, which may be null.
 Result<Value> read_file(const DocumentFormat& format, std::string_view name, std::string_view bytes,
                         const DocumentLimits& limits, const Origin* origin);
+
+// Fails unless the file is well-formed in its format as commonly used.
+Result<Documents> read_leniently(const DocumentFormat& format, std::string_view name, std::string_view bytes,
+                                 Warnings& warnings, const Origin* origin = nullptr);
 
 Status check_is_mapping(const Value& document);
 

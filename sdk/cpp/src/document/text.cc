@@ -94,6 +94,11 @@ std::string utf8_from_utf16(std::u16string_view units) {
   return out;
 }
 
+bool is_eight_bit_text(std::string_view bytes) {
+  return utf8_prefix_length(bytes) < bytes.size() && !bytes.contains('\0') && !bytes.starts_with(kByteOrderMark) &&
+         !bytes.starts_with("\xFF\xFE") && !bytes.starts_with("\xFE\xFF");
+}
+
 Result<std::string> decode_text(std::string_view bytes) {
   const bool big_endian = bytes.starts_with("\xFE\xFF");
   const bool utf16 = (big_endian || bytes.starts_with("\xFF\xFE")) && bytes.size() % 2 == 0;

@@ -51,6 +51,9 @@ ErrorText quote_value(std::string_view text);  // the same, marked as a configur
 // Converts UTF-16 to UTF-8. An unpaired surrogate yields bytes that are not valid UTF-8.
 std::string utf8_from_utf16(std::u16string_view units);
 
+// Text in an encoding such as ISO 8859-1, which Java reads from .properties. Shells take any bytes.
+bool is_eight_bit_text(std::string_view bytes);
+
 // Like decode_document, but accepts blank text of any size.
 Result<std::string> decode_text(std::string_view bytes);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <limits>
+#include <ranges>
 #include <utility>
 
 namespace conclave::inline v1::internal::config {
@@ -15,10 +16,21 @@ std::size_t default_expanded_bytes_max(std::size_t bytes_max) {
 
 void sort_members(std::vector<Value::Member>& members) { std::ranges::stable_sort(members, {}, &Value::Member::first); }
 
+// The member that stays takes the earliest place of its name.
 void keep_first_of_each_name(std::vector<Value::Member>& members) {
   sort_members(members);
+  for (std::size_t i = members.size(); i-- > 1;) {
+    std::uint32_t& order = members[i - 1].second.order;
+    if (members[i - 1].first == members[i].first) order = std::min(order, members[i].second.order);
+  }
   const auto same_name = [](const Value::Member& a, const Value::Member& b) { return a.first == b.first; };
   members.erase(std::unique(members.begin(), members.end(), same_name), members.end());
+}
+
+// A tag such as !include leaves the value to the program.
+bool is_merge_source(const Value& value) {
+  const auto is_mapping = [](const Value& source) { return source.is(Value::Kind::kMapping) && !source.tag; };
+  return is_mapping(value) || (value.is(Value::Kind::kList) && std::ranges::all_of(value.items, is_mapping));
 }
 
 // `text` is a number of some format. It may be infinite, NaN, or outside the range of a double.
@@ -48,20 +60,20 @@ void TreeBuilder::key(std::string name, Position position, bool unquoted) {
 }
 
 void TreeBuilder::merge_key(Position position) {
-  key("<<", position);
+  key("<<", position, true);
   open_.back().merging = true;
 }
 
 Status TreeBuilder::scalar(Value::Kind kind, std::string text, Position position, bool unquoted) {
   Value value{.kind = kind, .unquoted = unquoted, .position = position, .text = std::move(text)};
-  if (auto counted = count(value); !counted) return counted;
+  if (auto counted = admit(value); !counted) return counted;
   if (kind == Value::Kind::kNumber) value.number = numeric_value(value.text);
   return add(std::move(value));
 }
 
 Status TreeBuilder::open(Value::Kind kind, Position position) {
   Value value{.kind = kind, .position = position};
-  if (auto counted = count(value); !counted) return counted;
+  if (auto counted = admit(value); !counted) return counted;
   open_.push_back({.value = std::move(value), .path_bytes = next_path_bytes()});
   return {};
 }
@@ -73,13 +85,19 @@ Status TreeBuilder::close() {
   if (const auto first = std::ranges::adjacent_find(members, {}, &Value::Member::first); first != members.end()) {
     key(first->first, {});
     const Position again = std::next(first)->second.position;
-    if (lenient_ == nullptr) return error_at(again, printable(path()) + ": given twice");
+    // YAML programs tell 80 from "80", and apply each merge key.
+    const auto differ = [](const Value::Member& a, const Value::Member& b) {
+      return a.first == b.first && (a.second.unquoted_key != b.second.unquoted_key || a.first == "<<");
+    };
+    if (lenient_ == nullptr || (verbatim() && std::ranges::adjacent_find(members, differ) != members.end()))
+      return error_at(again, printable(path()) + ": given twice");
     if (!lenient_->full()) lenient_->add(again, printable(path()) + ": given twice, which some programs refuse");
     std::ranges::reverse(members);
     keep_first_of_each_name(members);
   }
   if (!closed.merged.empty()) {
-    for (Value& source : closed.merged) std::ranges::move(source.members, std::back_inserter(members));
+    for (Value& source : closed.merged | std::views::reverse)
+      std::ranges::move(source.members, std::back_inserter(members));
     keep_first_of_each_name(members);
   }
   Value value = std::move(closed.value);
@@ -94,7 +112,9 @@ std::size_t TreeBuilder::next_path_bytes() const {
          (parent.has_key ? parent.key.size() : std::to_string(parent.value.items.size()).size());
 }
 
-Status TreeBuilder::count(const Value& value) {
+Status TreeBuilder::admit(Value& value) {
+  value.order = static_cast<std::uint32_t>(values_);
+  value.tag = std::move(tag_);
   // A list of scalars is one value of the configuration, so its items add no level.
   const bool is_list_item = !open_.empty() && open_.back().value.is(Value::Kind::kList) && !value.is_collection();
   if (open_.size() >= limits_.depth_max && !is_list_item) {
@@ -122,29 +142,25 @@ Status TreeBuilder::add(Value value) {
     key("(the key at " + std::to_string(at.line) + ":" + std::to_string(at.column) + ")", at);
   } else if (!std::exchange(parent.has_key, false)) {
     parent.value.items.push_back(std::move(value));
-  } else if (!parent.merging) {
+  } else if (parent.merging && is_merge_source(value)) {
+    return add_merged(std::move(value));
+  } else if (parent.merging && lenient_ == nullptr) {
+    return error_at(parent.key_position, "a merge key (<<) needs a mapping or a list of mappings");
+  } else if (!parent.merging || verbatim()) {
     value.position = parent.key_position;
     value.unquoted_key = parent.unquoted_key;
     parent.value.members.emplace_back(std::move(parent.key), std::move(value));
-  } else {
-    return add_merged(std::move(value));
   }
   return {};
 }
 
 Status TreeBuilder::add_merged(Value value) {
   Collection& parent = open_.back();
-  const bool repeated = !parent.merged.empty();
-  if (value.is(Value::Kind::kList)) {
-    std::ranges::move(value.items, std::back_inserter(parent.merged));
-  } else {
-    parent.merged.push_back(std::move(value));
-  }
-  if (lenient_ != nullptr) return {};
-  if (repeated) return error_at(parent.key_position, "<<: given twice; use a list, as in <<: [*a, *b]");
-  if (!std::ranges::all_of(parent.merged, [](const Value& source) { return source.is(Value::Kind::kMapping); })) {
-    return error_at(parent.key_position, "a merge key (<<) needs a mapping or a list of mappings");
-  }
+  if (!parent.merged.empty() && lenient_ == nullptr)
+    return error_at(parent.key_position, "<<: given twice; use a list, as in <<: [*a, *b]");
+  // Of several merge keys, the last one wins.
+  std::ranges::move(value.items | std::views::reverse, std::back_inserter(parent.merged));
+  if (value.is(Value::Kind::kMapping)) parent.merged.push_back(std::move(value));
   return {};
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,7 @@ class TreeBuilder {
   explicit TreeBuilder(const DocumentLimits& limits, Warnings* lenient = nullptr);
 
   Warnings* lenient() const { return lenient_; }
+  bool verbatim() const { return lenient_ != nullptr && lenient_->verbatim(); }
 
   bool expects_key() const {
     return !open_.empty() && open_.back().value.is(Value::Kind::kMapping) && !open_.back().has_key;
@@ -27,6 +29,7 @@ class TreeBuilder {
   // YAML's `<<`: the next value, a mapping or a list of mappings, supplies the members that this mapping lacks.
   void merge_key(Position position);
 
+  void tag(std::string tag) { tag_ = std::make_shared<const std::string>(std::move(tag)); }  // of the next value
   Status scalar(Value::Kind kind, std::string text, Position position, bool unquoted = false);
   Status open(Value::Kind kind, Position position);  // a list or a mapping
   Status close();
@@ -43,11 +46,11 @@ class TreeBuilder {
     bool unquoted_key = false;
     std::string key = {};
     Position key_position = {};
-    std::vector<Value> merged = {};  // in order of precedence
+    std::vector<Value> merged = {};  // the last one wins
   };
 
   std::size_t next_path_bytes() const;
-  Status count(const Value& value);
+  Status admit(Value& value);  // counts and numbers it
   Status add(Value value);
   Status add_merged(Value value);
   std::string path() const;  // the dotted name of the pending key, or else of the innermost open collection
@@ -58,6 +61,7 @@ class TreeBuilder {
   std::size_t values_ = 0;
   std::size_t expanded_bytes_ = 0;
   std::vector<Collection> open_;
+  std::shared_ptr<const std::string> tag_;
   Value root_;
 };
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -34,11 +35,14 @@ struct Value {
   Kind kind = Kind::kNull;
   bool unquoted = false;      // a TOML date, time or float
   bool unquoted_key = false;  // YAML programs read the keys 80 and "80" differently
+  bool removed = false;       // only during a merge
+  std::uint32_t order = 0;    // ascends with the position of a member in its file
   Position position = {};     // for a member of a mapping, that of its key
   long double number = 0;     // of a kNumber; holds every 64-bit integer exactly
   std::string text = {};      // of a scalar; empty for a null that is not spelled out
   std::vector<Value> items = {};
-  std::vector<Member> members = {};  // sorted by name, without duplicates
+  std::vector<Member> members = {};                  // sorted by name, without duplicates
+  std::shared_ptr<const std::string> tag = nullptr;  // of YAML, if it was read verbatim
 
   bool is(Kind other) const { return kind == other; }
   bool is_collection() const { return is(Kind::kList) || is(Kind::kMapping); }

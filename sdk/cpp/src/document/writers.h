@@ -1,5 +1,5 @@
 // Writes a value tree in the format that it was read from. Numbers and unquoted YAML scalars keep their spelling, so
-// that any parser gives them the same type as before. Comments are lost, and mappings are sorted by name.
+// that any parser gives them the same type as before. Members keep their order. Comments are lost.
 #pragma once
 
 #include <string>

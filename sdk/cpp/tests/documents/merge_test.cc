@@ -43,13 +43,111 @@ TEST(MergeLayers, AKeyReplacesThatOfALowerLayer) {
 TEST(MergeLayers, MappingsMergeWhileListsAndScalarsReplace) {
   EXPECT_EQ(merged_text("a.YML", "db: {host: a, port: 1}\nlist: [1, 2]\ngone: {a: 1}\nkept: {a: 1}\nversion: 1.10",
                         "db: {port: '2'}\nlist: [3]\ngone: null\nkept:\n"),
-            "db:\n  host: a\n  port: \"2\"\nkept:\n  a: 1\nlist:\n  - 3\nversion: 1.10\n");
+            "db:\n  host: a\n  port: \"2\"\nlist:\n  - 3\nkept:\n  a: 1\nversion: 1.10\n");
   EXPECT_EQ(merged_text("a.toml", "day = 2027-01-04\n[db]\nrate = 1.0\nport = 1\n[[peer]]\na = 1", "db.port = 2"),
-            "day = 2027-01-04\npeer = [{a = 1}]\n\n[db]\nport = 2\nrate = 1.0\n");
+            "day = 2027-01-04\n\n[db]\nrate = 1.0\nport = 2\n\n[[peer]]\na = 1\n");
   EXPECT_EQ(values_of(read_env(merged_text(".env", "A='one\ntwo'\nB=\"1\n2\"\nC=3", "export B=2"))),
             (Values{{"A", "one\ntwo"}, {"B", "2"}, {"C", "3"}}));
   EXPECT_EQ(values_of(read_properties(merged_text("a.properties", "b=1\\\n2\r\na=1\\", "b=2"))),
             (Values{{"a", "1"}, {"b", "2"}}));
+}
+
+// What a C++ program binds from two layers of a document.
+template <class Document>
+Values bound(const Document& document, const std::string& name, const std::string& lower, const std::string& upper) {
+  const auto bind = document(name, [](const ConfigSet& set) { return Result<ConfigSet>(set); });
+  return values_of(bind(merged({{name, lower}}, {{name, upper}}).or_throw()));
+}
+const auto kAsEnv = [](const std::string& name, auto bind) { return env_document(name, bind); };
+const auto kAsProperties = [](const std::string& name, auto bind) { return properties_document(name, bind); };
+const auto kAsYaml = [](const std::string& name, auto bind) { return yaml_document(name, bind); };
+
+TEST(MergeLayers, NamesKeepTheirOrderAndNewOnesFollow) {
+  EXPECT_EQ(merged_text("a.yaml", "rules: {tv: /shop/tv/**, other: /shop/**}", "z: 1\nrules: {b: 1, a: 2, tv: /tv}"),
+            "rules:\n  tv: /tv\n  other: /shop/**\n  b: 1\n  a: 2\nz: 1\n");
+  EXPECT_EQ(merged_text("a.json", R"({"z": 1, "m": 2, "z": 3})", R"({"a": 0})"),
+            "{\n  \"z\": 3,\n  \"m\": 2,\n  \"a\": 0\n}\n");
+  EXPECT_EQ(merged_text("a.toml", "z = inf\n[y]\nb = 1\na = 2\n[x]", "y.b = 3"),
+            "z = inf\n\n[y]\nb = 3\na = 2\n\n[x]\n");
+}
+
+TEST(MergeLayers, ADottedNameAndANestedOneAreTheSameSetting) {
+  EXPECT_EQ(merged_text("a.yaml", "server.port: 8080", "server: {port: 9090}"), "server.port: 9090\n");
+  EXPECT_EQ(merged_text("a.yaml", "db: {password: changeme, user: a}", "db.password: x"),
+            "db:\n  password: x\n  user: a\n");
+  EXPECT_EQ(merged_text("a.yaml", "a.b: {c: 1, d: 1, e: 1}", "a: {b.c: 2, b: {d: null}, f: 3}"),
+            "a.b:\n  c: 2\n  e: 1\na:\n  f: 3\n");
+  EXPECT_EQ(bound(kAsYaml, "a.yaml", "server.port: 8080", "server: {port: 9090}"), (Values{{"server.port", "9090"}}));
+}
+
+TEST(MergeLayers, HostNamesRemainKeys) {
+  EXPECT_EQ(merged_text("a.yaml", "{db: 1, db.example.com: 2, api.example: {port: 3}}",
+                        "{db: 4, api.example.com: {port: 5}}"),
+            "db: 4\ndb.example.com: 2\napi.example:\n  port: 3\napi.example.com:\n  port: 5\n");
+  EXPECT_EQ(merged_text("a.yaml", "{a.b: 1, a: {b: 2}}", "a.b: 3"), "a.b: 3\na:\n  b: 2\n");
+}
+
+TEST(MergeLayers, AVariableIsReplacedInPlace) {
+  EXPECT_EQ(merged_text(".env", "# db\nexport PW=\nURL=pg://app:$PW@db", "NEW=1\nPW=x"),
+            "# db\nexport PW=x\nURL=pg://app:$PW@db\nNEW=1\n");
+  EXPECT_EQ(merged_text("web/.env.production", "set -a\nA=1\nB=${A}\nA=2\n", "A=3"), "set -a\nA=3\nB=${A}\nA=3\n");
+}
+
+TEST(MergeLayers, AVariableIsDefinedBeforeItsUse) {
+  EXPECT_EQ(merged_text(".env", "URL=pg://app:$PW@db\n", "PW=x"), "PW=x\nURL=pg://app:$PW@db\n");
+  EXPECT_EQ(merged_text(".env", "URL=\nZONE=eu\nDOMAIN=$ZONE.test\n", "HOST=db.$DOMAIN\nURL=pg://${HOST}"),
+            "ZONE=eu\nDOMAIN=$ZONE.test\nHOST=db.$DOMAIN\nURL=pg://${HOST}\n");
+  EXPECT_EQ(merged_text(".env", "OPTS=-a\nRUN=$OPTS\n", "OPTS=\"$OPTS -b\""),
+            "OPTS=-a\nOPTS=\"$OPTS -b\"\nRUN=$OPTS\n");
+}
+
+TEST(MergeLayers, AListOfIndexedNamesIsReplacedWhole) {
+  const std::string lower = "allow[0]=a\nm[x]=1\nallow[1]=b\nm[y]=2\ns[0].host=c\ns[0].port=1\n";
+  EXPECT_EQ(merged_text("a.properties", lower, "allow[0]=x\nm[y]=3\ns=none"), "allow[0]=x\nm[x]=1\nm[y]=3\ns=none\n");
+  EXPECT_EQ(bound(kAsProperties, "a.properties", "allow[0]=a\nallow[1]=b", "allow[0]=x"), (Values{{"allow[0]", "x"}}));
+  EXPECT_EQ(merged_text("a.yaml", "allow: [a, b]", "allow[0]: x"), "allow[0]: x\n");
+}
+
+TEST(MergeLayers, SectionsOfPropertiesStay) {
+  const std::string profile = "#---\nspring.config.activate.on-profile=dev\nlog=debug\n";
+  EXPECT_EQ(merged_text("a.properties", "pool=10\n" + profile, "pool=50\nnew=1"), "pool=50\nnew=1\n" + profile);
+  // A last section wins over every profile.
+  EXPECT_EQ(merged_text("a.properties", "log=info\n" + profile, "# quiet\nlog=warn"),
+            "log=info\n" + profile + "\n#---\nlog=warn\n");
+  EXPECT_EQ(merged_text("a.properties", "log=info\n", profile), "log=info\n\n" + profile);
+}
+
+TEST(MergeLayers, WhateverCanBePublishedMerges) {
+  EXPECT_EQ(merged_text("a.yaml", "a: 1", "# nothing yet"), "a: 1\n");
+  EXPECT_EQ(merged_text("a.yaml", "# nothing yet", "a: 1"), "a: 1\n");
+  EXPECT_EQ(bound(kAsYaml, "a.yaml", "a: 1", "# nothing yet"), (Values{{"a", "1"}}));
+  EXPECT_EQ(merged_text("a.yaml", "- a\n---\nb: 1", "{}"), "- a\n---\nb: 1\n");
+  EXPECT_EQ(merged_text("a.yaml", "a: !secret x\nb: !If [c]\n<<: !include d\ne: True\nf: !!float 1", "g: 1"),
+            "a: !secret x\nb: !If\n  - c\n<<: !include d\ne: True\nf: !!float 1\ng: 1\n");
+  EXPECT_EQ(merged_text("a.properties", "# caf\xE9\na=\xE9\nflag\nb=1\n", "b=2"), "# caf\xE9\na=\xE9\nflag\nb=2\n");
+  EXPECT_EQ(bound(kAsProperties, "a.properties", "# caf\xE9\nb=1", "b=2"), (Values{{"b", "2"}}));
+  EXPECT_EQ(bound(kAsEnv, ".env", "PW=${FROM_VAULT}", "PW=x"), (Values{{"PW", "x"}}));
+}
+
+TEST(MergeLayers, WhatCannotBeMergedIsRefusedWithItsCause) {
+  EXPECT_THAT(error_of(merged({{"a.yaml", "a: 1\n---\na: 2"}}, {{"a.yaml", "a: 3"}})),
+              StartsWith("common/a.yaml: line 3, column 1: a file with several documents cannot be merged with "
+                         "orders/a.yaml"));
+  EXPECT_THAT(error_of(merged({{".env", "A=1"}}, {{".env", "if true; then\nA=2\nfi"}})),
+              StartsWith("orders/.env: line 1"));
+  EXPECT_THAT(error_of(merged({{"a.yaml", "a: {{ b }}"}}, {{"a.yaml", "c: 1"}})), HasSubstr("key is not a scalar"));
+}
+
+TEST(MergeLayers, OneBudgetCoversAllDocuments) {
+  std::string aliases = "a: &a [1, 1, 1, 1, 1, 1, 1, 1, 1, 1]\n";  // 123,456 values in all
+  for (const char name : {'b', 'c', 'd', 'e'}) {
+    aliases.append({name, ':', ' ', '&', name, ' ', '['});
+    for (int i = 0; i < 10; ++i) aliases.append({'*', static_cast<char>(name - 1), ','});
+    aliases += "]\n";
+  }
+  EXPECT_TRUE(merged({{"1.yaml", aliases}}, {{"1.yaml", aliases}}));
+  EXPECT_THAT(error_of(merged({{"1.yaml", aliases}, {"2.yaml", aliases}}, {{"1.yaml", aliases}, {"2.yaml", "{}"}})),
+              StartsWith("common/2.yaml: the documents together have more than 300000 values"));
 }
 
 conclave_nlohmann::json random_value(std::mt19937& random, int depth, bool is_mapping) {

@@ -1,0 +1,38 @@
+// Merges .properties and .env files. Programs disagree about their quoting and encoding, so lines are moved unchanged.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "conclave/result.h"
+#include "document/text.h"
+
+namespace conclave::inline v1::internal::config {
+
+// A file as its lenient parser divides it. Offsets count bytes of `text`.
+struct FlatFile {
+  struct Entry {
+    std::string name = {};
+    std::size_t begin = 0;
+    std::size_t name_begin = 0;  // after `export`
+    std::size_t end = 0;         // before the end of its last line
+  };
+
+  std::string text = {};
+  std::vector<Entry> entries = {};
+  std::size_t separator = std::string::npos;  // the first "#---" of a .properties file
+  Position statement = {};                    // the first line of a .env file that assigns no value; line 0 if none
+};
+
+Result<FlatFile> divide_env(std::string text);
+Result<FlatFile> divide_properties(std::string text);
+
+// An entry of `upper` takes the place of the one with its name, and new ones follow. In addition, a variable of `upper`
+// moves above the lines that use it, and so do the variables that it uses.
+Result<std::string> merge_env(const FlatFile& lower, const FlatFile& upper);
+
+// The same within the first section. If a profile could then override `upper`, it becomes a last section instead.
+Result<std::string> merge_properties(const FlatFile& lower, const FlatFile& upper);
+
+}  // namespace conclave::inline v1::internal::config
