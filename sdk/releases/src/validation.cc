@@ -57,9 +57,8 @@ std::optional<std::string> size_problem(const Values& values) {
          std::to_string(kReleaseBytesMax);
 }
 
-Status check_keys(const Schema& schema, bool typed, const std::string& prefix, const Values& values,
-                  const HiddenMembers& hidden) {
-  if (!typed) return check_coercing(schema, config::set_below(prefix, values, {}), hidden);
+Status check_keys(const Schema& schema, bool typed, const Values& values, const HiddenMembers& hidden) {
+  if (!typed) return check_coercing(schema, ConfigSet(values, {}), hidden);
   config::Value mapping{.kind = config::Value::Kind::kMapping};
   for (const auto& [name, text] : values)
     mapping.members.emplace_back(name, config::Value{.kind = config::Value::Kind::kUntyped, .text = text});
@@ -155,12 +154,12 @@ std::optional<ConfigProblem> check_syntax(const std::string& name, const std::st
   return std::nullopt;
 }
 
-std::optional<ConfigProblem> find_violation(const std::string& prefix, const Values& values,
+std::optional<ConfigProblem> find_violation(const std::string& /*prefix*/, const Values& values,
                                             const SchemaRecord& schema) {
   const auto parsed = Schema::parse(schema.text);
   if (!parsed) return ConfigProblem{.message = "the stored schema is invalid: " + parsed.error().message};
   const auto check = [&](const Values& visible, const HiddenMembers& hidden) {
-    return schema.document.empty() ? check_keys(*parsed, schema.typed, prefix, visible, hidden)
+    return schema.document.empty() ? check_keys(*parsed, schema.typed, visible, hidden)
                                    : check_file(*parsed, schema.typed, schema.document, visible, hidden);
   };
   // A schema may describe NAME.age itself, so the values are first checked as they are stored.

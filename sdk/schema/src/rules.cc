@@ -167,7 +167,6 @@ class Reader {
       const bool in_draft =
           rules_.draft == Draft::kUndeclared || (keyword->since <= rules_.draft && rules_.draft <= keyword->until);
       if (!in_draft || (only_reference && name != "$ref")) rules_.ignored.insert(&value);
-      if (name == "properties" || name == "patternProperties" || name == "required") note_leading_slashes(value);
       if (auto fine = look_at(keyword->shape, value, inner); !fine) return fine;
     }
     resource_ = outer;
@@ -186,12 +185,6 @@ class Reader {
     if (rules_.draft >= Draft::k2019 && own != Draft::kUndeclared && own != std::min(rules_.draft, Draft::k2020))
       return bad({&place, "$schema"}, "a draft other than that of the root is not supported");
     return {};
-  }
-
-  void note_leading_slashes(const Value& names) {
-    for (const Value& name : names.items) rules_.has_leading_slashes |= name.text.starts_with('/');
-    for (const auto& [name, value] : names.members)
-      rules_.has_leading_slashes |= name.starts_with('/') || name.starts_with("^/");
   }
 
   Status look_at(Shape shape, const Value& value, const Place& place) {

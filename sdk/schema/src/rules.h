@@ -25,7 +25,6 @@ struct SchemaRules {
   std::map<std::string, Pattern, std::less<>> patterns;       // by their text
   std::unordered_map<const Value*, const Value*> references;  // from the value of a $ref to its target
   std::unordered_set<const Value*> ignored;                   // the values of keywords that have no effect in `draft`
-  bool has_leading_slashes = false;                           // it names properties such as "/workers"
 };
 
 Result<std::shared_ptr<const SchemaRules>> read_rules(std::string_view text);

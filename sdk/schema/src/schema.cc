@@ -1,7 +1,5 @@
 #include "conclave/schema.h"
 
-#include <algorithm>
-
 #include "checker.h"
 #include "document/set_content.h"
 #include "rules.h"
@@ -12,25 +10,20 @@ inline namespace v1 {
 
 namespace {
 
-// The keys of a prefix as one mapping, named as ConfigSet::find resolves them.
-internal::Value mapping_of(const internal::config::SetContent& content, bool keep_slashes) {
+// The keys of a prefix as one mapping.
+internal::Value mapping_of(const internal::config::SetContent& content) {
   using internal::Value;
   Value mapping{.kind = Value::Kind::kMapping};
   for (const auto& [name, text] : content.values) {
-    const bool strip =
-        content.slash_optional && !keep_slashes && name.starts_with('/') && !content.values.contains(name.substr(1));
     mapping.members.emplace_back(
-        name.substr(strip ? 1 : 0),
-        Value{.kind = Value::Kind::kUntyped, .position = content.position_of(name), .text = text});
+        name, Value{.kind = Value::Kind::kUntyped, .position = content.position_of(name), .text = text});
   }
-  std::ranges::sort(mapping.members, {}, &Value::Member::first);
   return mapping;
 }
 
-Status check_set(internal::Checker& checker, const internal::SchemaRules& rules, const ConfigSet& set) {
+Status check_set(internal::Checker& checker, const ConfigSet& set) {
   const auto& content = internal::config::SetAccess::content(set);
-  return content.document ? checker.check(*content.document)
-                          : checker.check(mapping_of(content, rules.has_leading_slashes));
+  return content.document ? checker.check(*content.document) : checker.check(mapping_of(content));
 }
 
 }  // namespace
@@ -55,7 +48,7 @@ Status Schema::check(const ConfigSet& set) const {
 Result<ConfigSet> Schema::accept(const ConfigSet& set) const {
   using internal::config::SetAccess;
   internal::Checker checker(*rules_, internal::CheckMode::kCoercing);
-  auto checked = check_set(checker, *rules_, set);
+  auto checked = check_set(checker, set);
   if (!checked) return fail(std::move(checked.error()));
   return SetAccess::with_trimmed(set, checker.padded_names());
 }
@@ -73,7 +66,7 @@ Status internal::check_typed(const Schema& schema, const Value& document, config
 Status internal::check_coercing(const Schema& schema, const ConfigSet& set, const HiddenMembers& hidden) {
   const SchemaRules& rules = SchemaAccess::rules(schema);
   Checker checker(rules, CheckMode::kCoercing, hidden);
-  return check_set(checker, rules, set);
+  return check_set(checker, set);
 }
 
 }  // namespace v1

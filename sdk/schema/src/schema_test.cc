@@ -200,14 +200,6 @@ TEST(Schema, ChecksTheKeysOfAPrefix) {
   EXPECT_EQ(check({}), "workers: missing");
 }
 
-TEST(Schema, NamesTheKeysBelowAPrefixWithoutASlashAsFieldsDoes) {
-  const ConfigSet set = internal::config::set_below("config/orders", {{"/workers", "80"}}, {});
-  EXPECT_EQ(Schema::parse(R"({"properties": {"workers": {"maximum": 64}}})")->check(set).error().message,
-            "workers: 80 is more than 64");
-  EXPECT_EQ(Schema::parse(R"({"properties": {"/workers": {"maximum": 64}}})")->check(set).error().message,
-            "/workers: 80 is more than 64");
-}
-
 TEST(Schema, StandsBeforeABind) {
   const auto schema = Schema::parse(R"({"properties": {"workers": {"maximum": 64}}})");
   ASSERT_TRUE(schema) << schema.error().message;

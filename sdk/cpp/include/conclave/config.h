@@ -32,10 +32,11 @@ struct ConfigSnapshot {
   std::uint64_t resets = 0;
 };
 
-// Makes a reloader report which release it runs, or why it rejected one, and take part in canaries.
+// How a reloader reports which release it runs, or why it rejected one, and takes part in canaries.
 struct AdoptionOptions {
-  // Unique among the prefix's instances; percentage canaries select by it. Empty: <host>-<pid>-<8 hex digits>. If a
-  // later instance reports under the same ID, this one logs a warning and continues with a random suffix.
+  // Unique among the prefix's instances; percentage canaries select by it. If a later instance reports under the same
+  // ID, this one logs a warning and continues with a random suffix. Empty: <host>-<pid>-<8 hex digits>, and closing the
+  // reloader does not fail a publisher's wait.
   std::string id = {};
   std::map<std::string, std::string> labels = {};  // for canaries that select by label
   std::chrono::seconds ttl{10};                    // how long the report outlives a crash; 1 s to 1 day
@@ -91,7 +92,7 @@ class [[nodiscard]] Reloader {
 
 template <class T>
 struct ConfigOptions {
-  std::string prefix = {};                                    // "config/orders/": all keys below, by their rest
+  std::string prefix = {};                                    // "config/orders/"; the final slash is optional
   std::function<Result<T>(const ConfigSet&)> bind = nullptr;  // Fields<T> is one
   std::function<Status(const T&)> validate = nullptr;         // may be left out
   // The last good set (in a folder that exists), for a start without any member. That it cannot be written is only
@@ -104,21 +105,24 @@ struct ConfigOptions {
   std::function<void(Revision, const Error& why)> on_rejected = nullptr;  // once for each set; the old values stay
   CallOptions call = {};                                                  // of open
   std::chrono::milliseconds settle{100};  // changes are taken over together after so much quiet, at most ten times that
-  std::optional<AdoptionOptions> adoption = std::nullopt;  // unset: follows the live keys only, and writes nothing
-  // Whether a cluster that has lost all keys of a layer may replace the values in use or in `cache_file`.
+  // Without the permission to report, the reloader logs one warning and follows the live keys. std::nullopt: it follows
+  // only those and writes nothing, so publishers do not learn whether it accepts a release.
+  std::optional<AdoptionOptions> adoption = AdoptionOptions{};
+  // Whether a layer whose keys are all deleted or lost may replace the values in use or in `cache_file`.
   bool allow_empty = false;
   // For a `bind` that depends on local state. Called about once a second from the first set on, also during open(), and
   // never concurrently with `bind`. If it returns true, the newest set is bound and validated again, unless it was
   // rejected with a code other than kUnavailable. Binding the active set again does not call on_change.
   std::function<bool()> recheck = nullptr;
   // Up to 16 further prefixes, the layers below `prefix`. Later ones win, and `prefix` wins over all; merge_layers() in
-  // conclave/config_layers.h has the rules. A snapshot has all layers at one revision. With `adoption`, the instance
-  // also reports to each of them, as ID@PREFIX.
+  // conclave/config_layers.h has the rules. A snapshot has all layers at one revision. The instance also reports to
+  // each of them, as ID@PREFIX.
   std::vector<std::string> inherits = {};
   // A file of age-keygen. Each key NAME.age is then decrypted and laid over NAME. open() fails if the file is unusable.
   // It is read again every second, and a set that its previous keys could not open is then tried again.
+  // Without it, a set with an encrypted key is rejected.
   std::string identity_file = {};
-  // False: open() waits for the cluster, and uses `cache_file` only to recognize a layer that the cluster has lost.
+  // False: open() waits for the cluster, and uses `cache_file` only to recognize a layer that has become empty.
   bool start_from_cache = true;
 };
 

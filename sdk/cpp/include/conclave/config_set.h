@@ -26,14 +26,14 @@ class ConfigSet {
   ConfigSet() = default;
   ConfigSet(std::map<std::string, std::string, std::less<>> values, Revision revision);
 
-  // Null if there is no such value. Below a prefix without a final slash, "workers" also finds "/workers".
+  // Null if there is no such value.
   const std::string* find(std::string_view name) const;
   const std::map<std::string, std::string, std::less<>>& values() const;
   Revision revision() const { return revision_; }
 
   // After Fields or a document binder has used this set: the names that neither they nor find() have read, such as
-  // "wrkers" or "app.yaml: line 3: pool.sze". At most 20. A call of values() counts as reading every name of this set.
-  // ConfigReloader logs them as a warning.
+  // "wrkers" or "app.yaml: line 3: pool.sze". At most 20, those of later layers first. A call of values() counts as
+  // reading every name of this set. ConfigReloader logs them as a warning.
   std::vector<std::string> unread() const;
 
  private:

@@ -30,8 +30,12 @@ std::string ascii_lower(std::string_view given) {
   return text;
 }
 
+// Also the kinds that are not supported: post-quantum, plugin and SSH keys. Plugins' file names are in lower case.
 bool contains_identity(std::string_view text) {
-  return ascii_lower(text).find(std::string(kIdentityLabel) + "1") != std::string::npos;
+  const std::string lower = ascii_lower(text);
+  return text.contains("AGE-PLUGIN-") ||
+         std::ranges::any_of(std::array{"age-secret-key-1", "age-secret-key-pq-1", "private key-----"},
+                             [&](const char* marker) { return lower.contains(marker); });
 }
 
 std::uint32_t add_to_checksum(std::uint32_t sum, std::uint32_t digit) {
@@ -138,9 +142,11 @@ Result<std::vector<AgeIdentity>> read_age_identities(const std::string& path, co
     if (!key && !(*lines)[i].empty() && skipped.empty()) skipped = std::to_string(i + 1);
   }
   if (identities.empty()) {
-    const std::string remedy = std::ranges::any_of(*lines, contains_identity)
-                                   ? "check line " + skipped + " for typing errors and quotes"
-                                   : "if it has a passphrase, decrypt it with age first";
+    const std::string remedy =
+        std::ranges::any_of(*lines, contains_identity)
+            ? "check line " + skipped +
+                  " for typing errors and quotes. SSH, plugin and post-quantum keys are not supported"
+            : "if it has a passphrase, decrypt it with age first";
     return fail(Code::kDataLoss, path + " holds no valid private key of age-keygen (AGE-SECRET-KEY-1...); " + remedy);
   }
   if (warning != nullptr && !skipped.empty())

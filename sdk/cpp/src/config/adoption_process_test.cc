@@ -48,7 +48,7 @@ Result<std::string> bind_mode(const ConfigSet& set) {
   return *value;
 }
 
-// An opted-in reloader that records its callbacks.
+// A reloader that records its callbacks.
 class Instance {
  public:
   Instance(const Client& client, AdoptionOptions adoption, std::string cache_file = {})
@@ -185,7 +185,8 @@ TEST_F(ConfigAdoption, ReportsReleasesRejectionsAndDrift) {
 TEST_F(ConfigAdoption, CanaryReachesOnlySelectedInstancesAndNeverTheCacheFile) {
   const Instance a(client, {.id = "a", .labels = {{"zone", "x"}}}, cache);
   const Instance b(client, {.id = "b"});
-  const Reloader plain = Reloader::open(client, {.prefix = kPrefix, .bind = bind_mode}).or_throw();
+  const Reloader plain =
+      Reloader::open(client, {.prefix = kPrefix, .bind = bind_mode, .adoption = std::nullopt}).or_throw();
   releases.start_canary(mode("two"), {.labels = {{"zone", "x"}}});
   ASSERT_TRUE(reports(releases, "a", 2));
   EXPECT_EQ(a->release(), (RunningRelease{.number = 2, .canary = true}));
@@ -367,7 +368,6 @@ TEST(ConfigAdoptionOptions, AreValidated) {
     const auto opened = Reloader::open(client, {.prefix = std::move(prefix), .bind = bind_mode, .adoption = adoption});
     return !opened && opened.error().code == Code::kInvalidArgument ? opened.error().message : "not refused";
   };
-  EXPECT_THAT(refusal("a#b/", {}), HasSubstr("cannot have releases"));
   EXPECT_THAT(refusal(kPrefix, {.id = "a\nb"}), HasSubstr("the id"));
   EXPECT_THAT(refusal(kPrefix, {.id = std::string(129, 'a')}), HasSubstr("at most 128 bytes"));
   EXPECT_THAT(refusal(kPrefix, {.labels = {{"", "a"}}}), HasSubstr("empty name"));

@@ -7,7 +7,6 @@
 #include "conclave/text.h"
 #include "document/text.h"
 #include "runtime/blocking.h"
-#include "runtime/host.h"
 #include "runtime/random.h"
 
 namespace conclave::inline v1::internal {
@@ -32,11 +31,7 @@ bool report_is_refused(const Error& error) {
 
 }  // namespace
 
-Status prepare_adoption(std::string& prefix, AdoptionOptions& options) {
-  auto managed = releases::managed_prefix(prefix);
-  if (!managed) return fail(std::move(managed.error()));
-  prefix = std::move(*managed);
-  if (options.id.empty()) options.id = default_instance_id();
+Status check_adoption(const AdoptionOptions& options) {
   if (auto valid = check_report_text("the id", options.id, kInstanceIdMax); !valid) return valid;
   if (auto valid = check_ttl(options.ttl); !valid)
     return fail(Code::kInvalidArgument, "adoption: " + valid.error().message);
@@ -65,6 +60,12 @@ class AdoptionReporter::ReportKey final : public LeasedKey {
   Value value() override {
     const MutexGuard lock(reporter_->mutex_);
     return reporter_->wanted_;
+  }
+
+  std::optional<Value> last_value() override {
+    const MutexGuard lock(reporter_->mutex_);
+    if (!reporter_->ended_ || !reporter_->may_leave_) return std::nullopt;
+    return Value{releases::encode(releases::ReportRecord{})};
   }
 
   // Of two instances with one ID, the one that wrote last keeps it. A restarted program thus replaces its own stale
@@ -112,8 +113,9 @@ AdoptionReporter::AdoptionReporter(std::shared_ptr<Core> core, const std::string
       on_change_(std::move(on_change)),
       id_(given_id_) {}
 
-void AdoptionReporter::set(std::optional<std::string> record) {
+void AdoptionReporter::set(std::optional<std::string> record, bool may_leave) {
   const MutexGuard lock(mutex_);
+  may_leave_ = may_leave;
   if (!record) {
     withdraw();
     standing_ = Standing::kUntried;

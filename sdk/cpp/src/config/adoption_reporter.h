@@ -18,8 +18,7 @@
 
 namespace conclave::inline v1::internal {
 
-// Validates the options, fills in the default ID, and completes the prefix as publishers do.
-Status prepare_adoption(std::string& prefix, AdoptionOptions& options);
+Status check_adoption(const AdoptionOptions& options);
 
 class AdoptionReporter final : public std::enable_shared_from_this<AdoptionReporter> {
  public:
@@ -34,8 +33,10 @@ class AdoptionReporter final : public std::enable_shared_from_this<AdoptionRepor
   AdoptionReporter(std::shared_ptr<Core> core, const std::string& prefix, std::string id, std::chrono::seconds ttl,
                    Loop::Work on_change);
 
-  void set(std::optional<std::string> record);  // the encoded report; unset: remove it
-  void end();                                   // removes the report in the background
+  // The encoded report; unset: remove it. With `may_leave`, end() first replaces it with the empty report, which shows
+  // a waiting publisher that the instance has not crashed.
+  void set(std::optional<std::string> record, bool may_leave = false);
+  void end();  // removes the report in the background
   // Waits until the latest record is stored or an attempt has failed.
   void wait(TimePoint deadline, const std::stop_token& stop);
 
@@ -63,6 +64,7 @@ class AdoptionReporter final : public std::enable_shared_from_this<AdoptionRepor
   std::string id_ CONCLAVE_GUARDED_BY(mutex_);
   Standing standing_ CONCLAVE_GUARDED_BY(mutex_) = Standing::kUntried;
   bool ended_ CONCLAVE_GUARDED_BY(mutex_) = false;
+  bool may_leave_ CONCLAVE_GUARDED_BY(mutex_) = false;
   bool warned_ CONCLAVE_GUARDED_BY(mutex_) = false;
   LeasedKey::Value wanted_ CONCLAVE_GUARDED_BY(mutex_);
   std::uint64_t stored_version_ CONCLAVE_GUARDED_BY(mutex_) = 0;   // zero until the key is stored under this lease

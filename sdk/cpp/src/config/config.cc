@@ -11,12 +11,15 @@
 
 #include "client/calls/waits.h"
 #include "client/core.h"
+#include "config/canary_search.h"
 #include "config/config_applier.h"
+#include "config/config_values.h"
 #include "config/layer_follower.h"
 #include "document/redaction.h"
 #include "document/text.h"
 #include "runtime/blocking.h"
 #include "runtime/callbacks.h"
+#include "runtime/host.h"
 #include "runtime/settle.h"
 #include "runtime/weak_call.h"
 
@@ -26,14 +29,12 @@ namespace internal {
 namespace {
 
 constexpr std::chrono::seconds kRecheckInterval{1};
-constexpr std::size_t kInheritsMax = 16;  // one transaction reads them all
 
 // Completes the prefixes as publishers do, so that the names of all layers line up.
 Status prepare_layers(ReloaderHooks& hooks) {
-  if (hooks.inherits.empty()) return {};
+  hooks.prefix = completed_prefix(std::move(hooks.prefix));
   const auto refuse = [](const std::string& why) { return fail(Code::kInvalidArgument, "inherits: " + why); };
   if (hooks.inherits.size() > kInheritsMax) return refuse("more than " + std::to_string(kInheritsMax) + " prefixes");
-  if (!releases::ends_prefix(hooks.prefix.back())) hooks.prefix += '/';
   for (std::string& prefix : hooks.inherits) {
     auto managed = releases::managed_prefix(prefix);
     if (!managed) return refuse(managed.error().message);
@@ -67,12 +68,10 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
  private:
   Core& core() const { return *handle_->core(); }
   Status start();
-  bool follows_live_keys() const { return !hooks_.adoption && hooks_.inherits.empty(); }
   bool rechecks() const { return hooks_.recheck || !hooks_.identity_file.empty(); }
   void wake_open();
   void on_change();
   void on_view();
-  void reapply();
   void on_trouble(const Error& error);
   void refresh();
   void schedule_recheck();
@@ -88,7 +87,7 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   const std::unique_ptr<CallbackQueue> queue_;
   // Set by start().
   ConfigApplier::Reporters reporters_;
-  std::shared_ptr<ConfigSource> source_;
+  std::shared_ptr<LayerFollower> source_;
   std::unique_ptr<ConfigApplier> applier_;
   std::uint64_t closer_ = 0;
   std::optional<ConfigView> applied_view_;  // for recheck(); the source's view may not have settled
@@ -104,15 +103,15 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
 };
 
 Status Reloader::Impl::start() {
-  const ConfigSource::Hooks hooks{weak_call(this, &Impl::on_change), weak_call(this, &Impl::on_view),
-                                  weak_call(this, &Impl::on_trouble)};
+  const LayerFollower::Hooks hooks{weak_call(this, &Impl::on_change), weak_call(this, &Impl::on_view),
+                                   weak_call(this, &Impl::on_trouble)};
   const std::vector<std::string> layers = layers_of(hooks_);
   LayerFollower::Selected selected;
   if (const auto& adoption = hooks_.adoption) {
+    const std::string own_id = adoption->id.empty() ? default_instance_id() : adoption->id;
     for (const std::string& layer : layers) {
       // Instances of different services may have the same ID.
-      std::string id =
-          layer == hooks_.prefix ? adoption->id : adoption->id + '@' + config::printable(hooks_.prefix, 256);
+      std::string id = layer == hooks_.prefix ? own_id : own_id + '@' + config::printable(hooks_.prefix, 256);
       // The current view may be from before an outage, or selected by a former ID, so the state is read again.
       reporters_.push_back(std::make_shared<AdoptionReporter>(handle_->core(), layer, std::move(id), adoption->ttl,
                                                               weak_call(this, &Impl::refresh)));
@@ -121,9 +120,8 @@ Status Reloader::Impl::start() {
       return releases::selects(by, reporters[layer]->id(), labels);
     };
   }
-  source_ = follows_live_keys() ? make_live_source(handle_->core(), hooks_.prefix, hooks)
-                                : std::make_shared<LayerFollower>(handle_->core(), layers, selected, hooks);
-  applier_ = std::make_unique<ConfigApplier>(core(), hooks_, reporters_, weak_call(this, &Impl::reapply));
+  source_ = std::make_shared<LayerFollower>(handle_->core(), layers, selected, hooks);
+  applier_ = std::make_unique<ConfigApplier>(core(), hooks_, reporters_);
   if (const auto read = applier_->refresh_identities(); !read) return fail(read.error());
   source_->start();
   closer_ = core().on_close([source = source_, reporters = reporters_, wake = weak_call(this, &Impl::wake_open)] {
@@ -190,7 +188,7 @@ Status Reloader::Impl::open() {
     if (recheck_due_) schedule_recheck();
     if (!news_) return {};
   }
-  follows_live_keys() ? on_change() : on_view();  // see on_change()
+  on_view();
   return {};
 }
 
@@ -210,12 +208,7 @@ void Reloader::Impl::end() {
 void Reloader::Impl::wake_open() { news_came_.notify(); }
 
 void Reloader::Impl::on_change() {
-  // The first list of the live keys counts as a change, so those are debounced only after open().
   const std::lock_guard lock(mutex_);
-  if (follows_live_keys() && !open_) {
-    news_ = true;
-    return news_came_.notify();
-  }
   core().loop().cancel(timer_);
   timer_ = core().loop().at(settle_.again(BootClock::now()), weak_call(this, &Impl::refresh));
 }
@@ -234,14 +227,6 @@ void Reloader::Impl::on_view() {
   if (open_) queue_->post(weak_call(this, &Impl::apply));
   news_ = true;
   news_came_.notify();
-}
-
-void Reloader::Impl::reapply() {
-  {
-    const std::lock_guard lock(mutex_);
-    if (follows_live_keys() && settle_.is_waiting()) return;  // the keys are applied once they have settled
-  }
-  on_view();
 }
 
 void Reloader::Impl::on_trouble(const Error& error) {
@@ -350,7 +335,7 @@ Result<Reloader> Reloader::open(const Client& client, ReloaderHooks hooks) {
   }
   if (auto prepared = prepare_layers(hooks); !prepared) return fail(prepared.error());
   if (hooks.adoption) {
-    if (auto prepared = prepare_adoption(hooks.prefix, *hooks.adoption); !prepared) return fail(prepared.error());
+    if (auto valid = check_adoption(*hooks.adoption); !valid) return fail(valid.error());
   }
   const auto& handle = Access::handle(client);
   if (handle->core()->closed()) return fail(handle->core()->why_closed());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/canary_search.h"
 #include "document/redaction.h"
 
 namespace conclave::inline v1::internal {
@@ -57,33 +58,7 @@ ConfigApplier::Canaries ConfigApplier::allowed_canaries(const ConfigView& view) 
   return canaries;
 }
 
-// In order of preference: all canaries, all but a new one, those that run already, all but one of those, and none. A
-// bad canary of one layer therefore does not abort that of another.
-std::vector<ConfigOffer> ConfigApplier::offers(const Offer& live, const Canaries& canaries) const {
-  const auto is_new = [&](std::size_t i) { return canaries[i] && !runs_canary(i, canaries[i]->release.number); };
-  std::vector<Offer> all;
-  const auto add = [&](const auto& includes) {
-    Offer offer = live;
-    for (std::size_t i = 0; i < canaries.size(); ++i) {
-      if (canaries[i] && includes(i)) offer.parts[i] = *canaries[i];
-    }
-    if (offer.has_canary() && std::ranges::none_of(all, std::bind_front(&Offer::same_releases_as, &offer)))
-      all.push_back(std::move(offer));
-  };
-  add([](std::size_t /*layer*/) { return true; });
-  for (std::size_t out = 0; out < canaries.size(); ++out) {
-    if (is_new(out)) add([&](std::size_t i) { return i != out; });
-  }
-  add([&](std::size_t i) { return !is_new(i); });
-  for (std::size_t out = 0; out < canaries.size(); ++out) {
-    if (!is_new(out)) add([&](std::size_t i) { return i != out; });
-  }
-  all.push_back(live);
-  return all;
-}
-
 std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view, bool again) {
-  again_due_ = again_due_ || again;
   bool invisible = false;
   for (std::size_t i = 0; i < layers_.size(); ++i) {
     layers_[i].reports = view.layers[i].state.has_value();
@@ -93,33 +68,41 @@ std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view
     report();  // become visible first, so that the program can start with the canary
     return std::nullopt;
   }
-  if (!last_good_.read_history(view, running_)) return std::nullopt;
-  again = std::exchange(again_due_, false);
   (void)refresh_identities();
   const Offer live = live_offer(view);
   const Canaries canaries = allowed_canaries(view);
   forget_outdated(live, view);
 
+  LayerSet offered;
+  LayerSet active;
+  for (std::size_t i = 0; i < layers_.size(); ++i) {
+    offered[i] = canaries[i].has_value();
+    active[i] = offered[i] && runs_canary(i, canaries[i]->release.number);
+  }
   Choice choice;
   std::vector<Refusal> refused;
-  for (const Offer& offer : offers(live, canaries)) {
-    auto refusal = attempt(offer, view, again, choice);
-    if (!refusal) {
-      if (offer.has_canary()) {
-        std::erase_if(refusals_, [](const Refusal& known) { return !known.offer.has_canary(); });
-        last_good_.set_below_canaries(live, offer);
-      } else {
-        last_good_.set(offer);
-      }
-      record_rejections(refused, true);
-      return choice;
+  const auto open_was_stopped = [this] { return !running_ && hooks_.call.stop.stop_requested(); };
+  const bool accepted = search_canaries(offered, active, [&](LayerSet chosen) {
+    if (open_was_stopped()) return false;
+    Offer offer = live;
+    for (std::size_t i = 0; i < layers_.size(); ++i) {
+      if (chosen[i]) offer.parts[i] = *canaries[i];
     }
-    if (!running_ && hooks_.call.stop.stop_requested()) return std::nullopt;  // open() was stopped
-    refused.push_back(std::move(*refusal));
+    auto refusal = attempt(offer, view, again, choice);
+    if (refusal) refused.push_back(*refusal);
+    return !refusal;
+  });
+  if (open_was_stopped()) return std::nullopt;
+  if (!accepted) {
+    choice.accepted = fail(refused.back().failure.why);
+    leave_canaries(view, canaries);
+  } else if (running_->has_canary()) {
+    std::erase_if(refusals_, [](const Refusal& known) { return !known.offer.has_canary(); });
+    last_good_.set_below_canaries(live, *running_);
+  } else {
+    last_good_.set(*running_);
   }
-  choice.accepted = fail(refused.back().failure.why);
-  leave_canaries(view, canaries);
-  record_rejections(refused, false);
+  record_rejections(refused, accepted);
   return choice;
 }
 
@@ -275,7 +258,10 @@ void ConfigApplier::report() {
       record.digest = running_->parts[i].digest;
     }
     record.rejected = layer.refused_canary ? layer.refused_canary : layer.refused_live;
-    reporters_[i]->set(layer.reports ? std::optional(releases::encode(record)) : std::nullopt);
+    // Short-lived programs come and go. Publishers still miss an instance that has a name, or has rejected their
+    // release.
+    const bool may_leave = hooks_.adoption->id.empty() && !record.rejected;
+    reporters_[i]->set(layer.reports ? std::optional(releases::encode(record)) : std::nullopt, may_leave);
   }
 }
 

@@ -5,7 +5,6 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,7 +14,7 @@
 #include "conclave/config.h"
 #include "config/adoption_reporter.h"
 #include "config/config_offer.h"
-#include "config/config_source.h"
+#include "config/config_view.h"
 #include "config/last_good_config.h"
 #include "config/snapshot_builder.h"
 
@@ -29,10 +28,9 @@ class ConfigApplier {
   };
   using Reporters = std::vector<std::shared_ptr<AdoptionReporter>>;  // one for each layer; none without adoption
 
-  // The references must outlive this object. `reapply` is called on any thread when a read that apply() needs has
-  // ended.
-  ConfigApplier(Core& core, const ReloaderHooks& hooks, Reporters reporters, std::function<void()> reapply)
-      : core_(core), hooks_(hooks), reporters_(std::move(reporters)), last_good_(core, hooks, std::move(reapply)) {}
+  // The references must outlive this object.
+  ConfigApplier(Core& core, const ReloaderHooks& hooks, Reporters reporters)
+      : core_(core), hooks_(hooks), reporters_(std::move(reporters)), last_good_(core, hooks) {}
 
   // These are called by one thread at a time. apply() returns nothing while it cannot decide yet. For `again`, see
   // ConfigOptions::recheck.
@@ -63,7 +61,6 @@ class ConfigApplier {
 
   bool runs_canary(std::size_t layer, std::int64_t number) const;
   Canaries allowed_canaries(const ConfigView& view) const;
-  std::vector<Offer> offers(const Offer& live, const Canaries& canaries) const;
   // Runs the offer, unless a layer is unusable, it was refused before, or it fails validation.
   std::optional<Refusal> attempt(const Offer& offer, const ConfigView& view, bool again, Choice& choice);
   void forget_outdated(const Offer& live, const ConfigView& view);
@@ -89,7 +86,6 @@ class ConfigApplier {
   LastGoodConfig last_good_;
   std::vector<Layer> layers_ = make_layers(hooks_);
   std::optional<Offer> running_;
-  bool again_due_ = false;              // from an apply() that could not decide
   std::uint64_t unnoticed_resets_ = 0;  // snapshots count them in addition to those of their offer
   std::vector<Refusal> refusals_;       // of combinations that are still on offer
   std::shared_ptr<void> from_disk_;     // held while the snapshot comes from the cache file

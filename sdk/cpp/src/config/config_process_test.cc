@@ -69,7 +69,9 @@ TEST(ConfigReloader, TakesOverWhatIsValidAndKeepsTheOldElse) {
   const Client client = server.client();
   Told told;
   (void)client.put("config/orders/workers", "4").or_throw();
-  auto config = Reloader::open(client, options(told)).or_throw();
+  auto silent = options(told);
+  silent.adoption = std::nullopt;  // reports would advance the revisions
+  auto config = Reloader::open(client, silent).or_throw();
   EXPECT_EQ(config.snapshot()->value.workers, 4);
   EXPECT_EQ(config.snapshot()->source, ViewSource::kServer);
 
@@ -91,22 +93,6 @@ TEST(ConfigReloader, TakesOverWhatIsValidAndKeepsTheOldElse) {
   ASSERT_TRUE(told.wait([&] { return told.changes.size() == 2; }));
   EXPECT_EQ(told.changes[1], (std::pair{8, 9}));
   EXPECT_EQ(config.snapshot()->value.timeout, 2s);
-}
-
-TEST(ConfigReloader, FindsKeysBelowAPrefixWithoutAFinalSlash) {
-  TestServer server;
-  const Client client = server.client();
-  (void)client.put("config/orders/workers", "8\n").or_throw();
-  (void)client.put("config/orders-eu/workers", "9").or_throw();
-  for (const char* name : {"workers", "/workers"}) {
-    const auto fields = Fields<OrderConfig>().optional(name, &OrderConfig::workers);
-    EXPECT_EQ(Reloader::open(client, {.prefix = "config/orders", .bind = fields}).or_throw().snapshot()->value.workers,
-              8);
-  }
-  (void)client.put("config/ordersworkers", "7").or_throw();
-  const auto fields = Fields<OrderConfig>().optional("workers", &OrderConfig::workers);
-  EXPECT_EQ(Reloader::open(client, {.prefix = "config/orders", .bind = fields}).or_throw().snapshot()->value.workers,
-            7);
 }
 
 TEST(ConfigReloader, WarnsOfAPrefixWithoutKeys) {

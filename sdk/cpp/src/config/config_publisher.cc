@@ -8,7 +8,7 @@
 #include "client/calls/drivers.h"
 #include "client/calls/kv_tasks.h"
 #include "client/core.h"
-#include "document/set_content.h"
+#include "config/config_values.h"
 #include "document/text.h"
 #include "runtime/retry.h"
 
@@ -24,36 +24,32 @@ Error no_prefix() {
       .code = Code::kInvalidArgument, .outcome = Outcome::kNeverWorks, .message = "ConfigPublisher: prefix is not set"};
 }
 
-// Whether `prefix + name` continues the prefix's last word, as "config/orders-eu" continues "config/orders".
-bool extends_prefix(std::string_view prefix, std::string_view name) {
-  const bool ends_in_word = internal::config::is_alphanumeric(prefix.back()) || (prefix.back() & 0x80) != 0;
-  return ends_in_word && !name.empty() && name.front() != '/';
-}
-
 }  // namespace
 
 ConfigPublisher::ConfigPublisher(const Client& client, PublisherOptions options)
     : client_(client), options_(std::move(options)) {}
 
 Result<ConfigSet> ConfigPublisher::read(GetOptions options) const {
-  const std::string& prefix = options_.prefix;
+  const std::string prefix = internal::completed_prefix(options_.prefix);
   if (prefix.empty()) return fail(no_prefix());
   internal::Core& core = internal::Access::core(client_);
   const RangeOptions all{
       .key = prefix, .prefix = true, .revision = options.revision, .serializable = options.serializable};
   const auto found = block(core, read_range(core, all, internal::Limit(options.call, core.call_timeout())));
   if (!found) return fail(found.error());
-  ConfigMap values;
-  for (const KeyValue& kv : found->kvs) values.emplace(kv.key.substr(prefix.size()), kv.value);
-  return internal::config::set_below(prefix, std::move(values),
-                                     options.revision == Revision{} ? found->revision : options.revision);
+  return ConfigSet(internal::ConfigValues::of(prefix, *found).values,
+                   options.revision == Revision{} ? found->revision : options.revision);
 }
 
 // What the compares hold against: nobody creates a key between the look at what there is and the deletion of the others
 // (or it is looked again); with `based_on`, nobody changes anything. A compare sees no deletion but of a key it names.
 Result<Published> ConfigPublisher::publish(const ConfigMap& values, PublishOptions options) const {
-  const std::string& prefix = options_.prefix;
+  const std::string prefix = internal::completed_prefix(options_.prefix);
   if (prefix.empty()) return fail(no_prefix());
+  for (const auto& [name, value] : values) {
+    if (prefix != options_.prefix && name.starts_with('/'))
+      return fail(Code::kInvalidArgument, prefix + ": " + internal::config::quote(name) + " must not begin with \"/\"");
+  }
   if (values.empty() && !options.remove_others)
     return fail(Code::kInvalidArgument, prefix + ": the set is empty and deletes nothing");
   if (options.based_on && number(*options.based_on) <= 0)
@@ -91,15 +87,7 @@ Result<Published> ConfigPublisher::publish(const ConfigMap& values, PublishOptio
     for (const auto& [name, value] : values) txn.then(op::put(prefix + name, value));
     if (options.remove_others) {
       for (const KeyValue& kv : there.kvs) {
-        const std::string_view name = std::string_view(kv.key).substr(prefix.size());
-        if (values.contains(name)) continue;
-        if (extends_prefix(prefix, name)) {
-          return fail(Code::kInvalidArgument,
-                      "ConfigPublisher: prefix " + internal::config::quote(prefix) +
-                          " does not end in \"/\", so the publication would delete " + internal::config::quote(kv.key) +
-                          ", which may belong to another service; add the \"/\" to the prefix. Nothing was written");
-        }
-        txn.then(op::del(kv.key));
+        if (!values.contains(std::string_view(kv.key).substr(prefix.size()))) txn.then(op::del(kv.key));
       }
     }
     if (txn.then_ops().size() > options_.operations_max)
@@ -111,14 +99,6 @@ Result<Published> ConfigPublisher::publish(const ConfigMap& values, PublishOptio
       Published published{.revision = result->revision, .stored = values.size()};
       for (const OpResult& one : result->results)
         if (one.del() != nullptr) published.deleted += static_cast<std::size_t>(one.del()->deleted);
-      const auto joined =
-          std::ranges::find_if(values, [&](const auto& one) { return extends_prefix(prefix, one.first); });
-      if (joined != values.end()) {
-        internal::Access::core(client_).log(LogLevel::kWarning, "ConfigPublisher: prefix " +
-                                                                    internal::config::quote(prefix) +
-                                                                    " does not end in \"/\"; published " +
-                                                                    internal::config::quote(prefix + joined->first));
-      }
       return published;
     }
     if (options.based_on)

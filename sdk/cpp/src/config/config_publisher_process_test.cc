@@ -54,21 +54,13 @@ TEST(ConfigPublisher, NeverDeletesTheKeysOfALongerSiblingName) {
   const Client client = server.client();
   const ConfigPublisher publisher(client, {.prefix = "config/orders"});
   const Revision first = client.put("config/orders/old", "1").or_throw().revision;
-  for (const std::string sibling : {"config/orders-eu/workers", "config/orders2"}) {
-    const Revision before = client.put(sibling, "4").or_throw().revision;
-    for (const auto& refused :
-         {publisher.publish({{"workers", "8"}}, {.remove_others = true}), publisher.restore(first)}) {
-      ASSERT_FALSE(refused);
-      EXPECT_EQ(refused.error().code, Code::kInvalidArgument);
-      EXPECT_TRUE(refused.error().message.starts_with(R"(ConfigPublisher: prefix "config/orders" does not end in "/", )"
-                                                      "so the publication would delete \"" +
-                                                      sibling))
-          << refused.error().message;
-    }
-    EXPECT_EQ(publisher.read().or_throw().revision(), before);
-    (void)client.commit(Txn().then(op::del(sibling))).or_throw();
-  }
-  EXPECT_EQ(publisher.publish({{"/workers", "8"}}, {.remove_others = true}).or_throw().deleted, 1u);
+  for (const char* sibling : {"config/orders-eu/workers", "config/orders2"}) (void)client.put(sibling, "4").or_throw();
+  EXPECT_EQ(publisher.publish({{"workers", "8"}}, {.remove_others = true}).or_throw().deleted, 1u);
+  EXPECT_EQ(client.get("config/orders/workers").or_throw()->value, "8");
+  EXPECT_EQ(publisher.restore(first).or_throw().deleted, 1u);
+  EXPECT_EQ(publisher.read().or_throw().values(), (ConfigMap{{"old", "1"}}));
+  EXPECT_EQ(publisher.publish({{"/workers", "8"}}).error().message,
+            R"(config/orders/: "/workers" must not begin with "/")");
 
   (void)client.put("app.old", "1").or_throw();
   const ConfigPublisher dotted(client, {.prefix = "app."});

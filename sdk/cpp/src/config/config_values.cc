@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "codec/cache_file.h"
+#include "config/release_layout.h"
 
 namespace conclave::inline v1::internal {
 namespace {
@@ -27,22 +28,15 @@ bool decode_values(const Json& encoded, ConfigMap& values) {
 
 }  // namespace
 
+std::string completed_prefix(std::string prefix) {
+  if (!prefix.empty() && !releases::ends_prefix(prefix.back())) prefix += '/';
+  return prefix;
+}
+
 ConfigValues ConfigValues::of(const std::string& prefix, const RangeResult& list) {
   ConfigValues config{.values = {}, .revision = list.revision};
   for (const KeyValue& kv : list.kvs) config.values.emplace(kv.key.substr(prefix.size()), kv.value);
   return config;
-}
-
-void ConfigValues::apply(const std::string& prefix, const WatchBatch& batch) {
-  for (const Event& event : batch.events) {
-    std::string name = event.kv.key.substr(prefix.size());
-    if (event.type == EventType::kDelete) {
-      values.erase(name);
-    } else {
-      values.insert_or_assign(std::move(name), event.kv.value);
-    }
-  }
-  revision = batch.revision;
 }
 
 const ConfigMap* CachedConfig::find(const std::string& layer, const std::string& prefix) const {
@@ -68,7 +62,8 @@ Status write_config(const std::string& path, const std::string& prefix, const Co
 Result<CachedConfig> read_config(const std::string& path, const std::string& prefix) {
   const auto content = read_cache_file(path, kConfigurationFile);
   if (!content) return fail(content.error());
-  if ((*content)["prefix"].text() != base64_encode(prefix)) {
+  const std::string stored = base64_decode((*content)["prefix"].text()).value_or("");
+  if (stored != prefix && completed_prefix(stored) != prefix) {
     return fail(Code::kInvalidArgument, path + ": holds the configuration of another prefix");
   }
   CachedConfig config{{.revision = Revision{(*content)["revision"].integer()}}};
@@ -78,6 +73,11 @@ Result<CachedConfig> read_config(const std::string& path, const std::string& pre
     valid = valid && plain_layer && decode_values(values, config.inherited[*plain_layer]);
   }
   if (!valid) return fail(Code::kDataLoss, path + ": a value is not base64");
+  if (stored != prefix) {  // up to version 0.5.0, the file of "config/orders" had "/workers" and "-eu/workers"
+    for (auto& [name, value] : std::exchange(config.values, {})) {
+      if (name.starts_with('/')) config.values.emplace(name.substr(1), std::move(value));
+    }
+  }
   return config;
 }
 

@@ -1,24 +1,23 @@
 // What a ConfigReloader knows of its prefix: the values as of one revision, and their copy on disk.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <string>
 
 #include "conclave/config_publisher.h"
 #include "conclave/kv.h"
 #include "conclave/result.h"
-#include "conclave/watch.h"
 
 namespace conclave::inline v1::internal {
+
+// "config/orders" becomes "config/orders/", as it does for releases, and so does not cover "config/orders-eu/".
+std::string completed_prefix(std::string prefix);
 
 struct ConfigValues {
   std::map<std::string, std::string, std::less<>> values = {};  // by what follows the prefix
   Revision revision{};                                          // of the last change that is in
-  std::uint64_t resets = 0;                                     // as ConfigSnapshot has it
 
   static ConfigValues of(const std::string& prefix, const RangeResult& list);
-  void apply(const std::string& prefix, const WatchBatch& batch);
 };
 
 using InheritedValues = std::map<std::string, ConfigMap>;  // by prefix

@@ -27,18 +27,6 @@ TEST(ConfigValues, AreNamedByWhatFollowsThePrefix) {
   EXPECT_EQ(config.revision, Revision{7});
 }
 
-TEST(ConfigValues, FollowTheChangesOfARevision) {
-  ConfigValues config{.values = {{"a", "1"}, {"b", "2"}}, .revision = Revision{7}};
-  WatchBatch batch;
-  batch.revision = Revision{8};
-  batch.events = {{.type = EventType::kPut, .kv = kv("p/a", "3")},
-                  {.type = EventType::kDelete, .kv = kv("p/b", "")},
-                  {.type = EventType::kPut, .kv = kv("p/c", "4")}};
-  config.apply("p/", batch);
-  EXPECT_EQ(config.values, (std::map<std::string, std::string, std::less<>>{{"a", "3"}, {"c", "4"}}));
-  EXPECT_EQ(config.revision, Revision{8});
-}
-
 TEST(ConfigValues, OnDiskAreWhatWasWrittenOfThatPrefix) {
   std::string pattern = ::testing::TempDir() + "config-XXXXXX";
   const std::string folder = ::mkdtemp(pattern.data());

@@ -1,6 +1,7 @@
 #include "config/layer_follower.h"
 
 #include "client/calls/kv_tasks.h"
+#include "config/config_values.h"
 #include "document/text.h"
 #include "runtime/weak_call.h"
 
@@ -25,11 +26,11 @@ Result<releases::Values> canary_values(const RangeResult& stored, const releases
 
 LayerFollower::LayerFollower(std::shared_ptr<Core> core, const std::vector<std::string>& prefixes, Selected selected,
                              Hooks hooks)
-    : core_(std::move(core)),
-      selected_(std::move(selected)),
-      hooks_(std::move(hooks)),
-      all_states_(prefixes.size(), selected_ != nullptr) {
-  for (const std::string& prefix : prefixes) layers_.push_back({prefix});
+    : core_(std::move(core)), selected_(std::move(selected)), hooks_(std::move(hooks)) {
+  for (const std::string& prefix : prefixes) {
+    layers_.push_back({prefix});
+    all_states_.push_back(selected_ && releases::managed_prefix(prefix));  // others cannot have releases
+  }
 }
 
 void LayerFollower::start() {
@@ -128,7 +129,7 @@ void LayerFollower::drop_fallback() {
 // The fallback lists only directly after a denial, so that a view never omits a state that is readable.
 void LayerFollower::on_trouble(bool of_fallback, const Error& error) {
   if (!of_fallback && error.code == Code::kPermissionDenied) {
-    if (layers_.size() == 1) return use_fallback({false});
+    if (all_states_ == States{true}) return use_fallback({false});
     return core_->spawn(owning(shared_from_this(), find_denied()));
   }
   if (of_fallback) drop_fallback();

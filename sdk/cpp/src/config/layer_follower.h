@@ -3,6 +3,7 @@
 // back.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -11,25 +12,31 @@
 #include <vector>
 
 #include "client/core.h"
-#include "config/config_source.h"
+#include "config/config_view.h"
 #include "runtime/guarded.h"
 #include "watch/follower.h"
 
 namespace conclave::inline v1::internal {
 
 // Thread-safe. The members without a mutex belong to the timer thread.
-class LayerFollower final : public ConfigSource, public std::enable_shared_from_this<LayerFollower> {
+class LayerFollower final : public std::enable_shared_from_this<LayerFollower> {
  public:
+  // They must not block or call this object. One may still run while end() returns.
+  struct Hooks {
+    std::function<void()> on_change;               // the owner calls refresh() when the changes have settled
+    std::function<void()> on_view;                 // view() is ready to be applied
+    std::function<void(const Error&)> on_trouble;  // the read is retried
+  };
   // Whether that layer's canary selects this instance. Null: the release states are not followed.
   using Selected = std::function<bool(std::size_t layer, const releases::Selector&)>;
 
   LayerFollower(std::shared_ptr<Core> core, const std::vector<std::string>& prefixes, Selected selected, Hooks hooks);
 
-  void start() override;
-  void refresh() override CONCLAVE_EXCLUDES(mutex_);
-  ConfigView view() override CONCLAVE_EXCLUDES(mutex_);
-  std::chrono::milliseconds staleness() override CONCLAVE_EXCLUDES(mutex_);
-  void end() override;
+  void start();
+  void refresh() CONCLAVE_EXCLUDES(mutex_);  // brings the view up to date, then calls on_view
+  ConfigView view() CONCLAVE_EXCLUDES(mutex_);
+  std::chrono::milliseconds staleness() CONCLAVE_EXCLUDES(mutex_);  // see ConfigReloader::staleness()
+  void end();                                                       // must precede destruction
 
  private:
   using States = std::vector<bool>;  // for each layer, whether a follower reads its state
@@ -62,7 +69,7 @@ class LayerFollower final : public ConfigSource, public std::enable_shared_from_
   const std::shared_ptr<Core> core_;
   const Selected selected_;
   const Hooks hooks_;
-  const States all_states_;
+  States all_states_;                  // set by the constructor
   std::shared_ptr<Follower> primary_;  // of all states; set by start()
   std::stop_source ended_;
 

@@ -78,29 +78,19 @@ TEST_F(ConfigRejection, TheReportHasTheTypeOfAnExceptionButNotItsMessage) {
   EXPECT_EQ(reason_for(3), "app/workers: too many");
 }
 
-TEST_F(ConfigRejection, DeletingTheLastKeyRestoresTheDefaults) {
+TEST_F(ConfigRejection, DeletingTheLastKeyKeepsTheValuesAlsoAfterARestart) {
   (void)open();  // leaves an empty cache file
   const Reloader reloader = open();
   EXPECT_EQ(reloader.snapshot()->value.workers, 1);
   store("8");
-  ASSERT_TRUE(reaches(reloader, 8));
-  (void)client.compact(client.put("other", "").or_throw().revision).or_throw();
+  ASSERT_TRUE(
+      testing::eventually([&] { return !internal::read_config(cache, "app/").or_throw().values.empty(); }, 30s));
   erase();
-  EXPECT_TRUE(reaches(reloader, 1));
-  EXPECT_EQ(rejections, 0);
-}
-
-TEST_F(ConfigRejection, AStartDistinguishesDeletedKeysFromLostOnes) {
-  store("8");
-  (void)open();
-  erase();
+  ASSERT_TRUE(rejects(1));
+  EXPECT_EQ(reloader.snapshot()->value.workers, 8);
+  EXPECT_EQ(open().snapshot()->value.workers, 8);
+  options.allow_empty = true;
   EXPECT_EQ(open().snapshot()->value.workers, 1);
-  store("9");
-  (void)open();
-  wipe_cluster();
-  client = server.client();
-  for (int i = 0; i < 10; ++i) (void)client.put("other", "").or_throw();  // passes the cached revision
-  EXPECT_EQ(open().snapshot()->value.workers, 9);
 }
 
 TEST_F(ConfigRejection, KeepsValuesAndCacheWhenTheClusterComesBackEmpty) {

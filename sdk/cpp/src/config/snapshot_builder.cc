@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "config/config_source.h"
+#include "config/config_view.h"
 #include "document/merge.h"
 #include "document/secret_mask.h"
 #include "document/text.h"
@@ -43,10 +43,11 @@ void SnapshotBuilder::warn_of_identities(const std::string& problem) const {
 tl::expected<std::shared_ptr<const void>, SnapshotBuilder::Failure> SnapshotBuilder::build(
     std::vector<ConfigLayer> layers, Revision revision, ViewSource source, std::uint64_t resets) {
   if (source == ViewSource::kServer) warn_of_empty(layers);
-  if (identities_.empty()) warn_of_encrypted(layers);
-  const bool plain = layers.size() == 1 && identities_.empty();
-  const auto set = plain ? config::set_below(hooks_.prefix, std::move(layers.front().values), revision)
-                         : merge_layers(layers, revision, identities_);
+  const auto is_encrypted = [](const auto& key) { return name_without_age(key.first) && is_age_file(key.second); };
+  const bool plain =
+      layers.size() == 1 && identities_.empty() && std::ranges::none_of(layers.front().values, is_encrypted);
+  const auto set =
+      plain ? ConfigSet(std::move(layers.front().values), revision) : merge_layers(layers, revision, identities_);
   if (!set) {
     return tl::unexpected(Failure{.why = set.error(), .needs_identity = set.error().code == Code::kPermissionDenied});
   }
@@ -100,17 +101,6 @@ void SnapshotBuilder::warn_of_empty(const std::vector<ConfigLayer>& layers) {
                                         config::quote(layer.prefix) + " has no keys; if it should, check its spelling");
     }
   }
-}
-
-void SnapshotBuilder::warn_of_encrypted(const std::vector<ConfigLayer>& layers) {
-  std::string key;
-  for (const ConfigLayer& layer : layers) {
-    for (const auto& [name, value] : layer.values) {
-      if (name_without_age(name) && is_age_file(value)) key = layer.prefix + name;
-    }
-  }
-  if (std::exchange(encrypted_, key) == key || key.empty()) return;
-  warn_of_identities("not set, so " + config::printable(key, config::kPathBytesMax) + " stays encrypted");
 }
 
 void SnapshotBuilder::warn_of_unread(const ConfigSet& set) {

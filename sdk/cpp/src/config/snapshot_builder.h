@@ -39,7 +39,6 @@ class SnapshotBuilder {
                                                  std::string& thrown) const;
   void warn_of_identities(const std::string& problem) const;
   void warn_of_empty(const std::vector<ConfigLayer>& layers);
-  void warn_of_encrypted(const std::vector<ConfigLayer>& layers);
   void warn_of_unread(const ConfigSet& set);
 
   Core& core_;
@@ -50,7 +49,6 @@ class SnapshotBuilder {
   ConfigSet previous_set_;
   // As last logged.
   std::string identity_problem_;
-  std::string encrypted_;
   std::vector<std::string> empty_;
   std::vector<std::string> unread_;
 };

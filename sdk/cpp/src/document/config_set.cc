@@ -1,6 +1,7 @@
 #include "conclave/config_set.h"
 
 #include <atomic>
+#include <cstddef>
 #include <set>
 #include <utility>
 
@@ -15,20 +16,51 @@ namespace internal::config {
 
 constexpr std::size_t kUnreadNamesMax = 20;
 
+// The first names for ConfigSet::unread(), each with the negated rank of its layer, so that the own layer comes first.
+using UnreadNames = std::set<std::pair<std::ptrdiff_t, std::string>>;
+
 // Records which names were read. find() and values() take no lock, so they also work in a forked child.
 struct SetUsage {
   std::map<std::string, std::atomic<bool>, std::less<>> read;
   std::atomic<bool> all_read = false;
   std::atomic<bool> enabled = false;
   AnnotatedMutex mutex;
-  std::set<std::string> unread_in_documents CONCLAVE_GUARDED_BY(mutex);
+  UnreadNames unread_in_documents CONCLAVE_GUARDED_BY(mutex);
   std::set<const Value*> read_nodes CONCLAVE_GUARDED_BY(mutex);  // only if the document has ambiguous names
 };
 
-TextMap::const_iterator SetContent::find(std::string_view name) const {
-  const auto found = values.find(name);
-  return found == values.end() && slash_optional ? values.find(std::string("/").append(name)) : found;
+namespace {
+
+void add_unread(UnreadNames& names, std::ptrdiff_t order, std::string name) {
+  names.emplace(order, std::move(name));
+  if (names.size() > kUnreadNamesMax) names.erase(std::prev(names.end()));
 }
+
+UnreadNames unread_names(const ConfigSet& set) {
+  SetUsage* const usage = SetAccess::usage(set);
+  if (usage == nullptr || !usage->enabled) return {};
+  UnreadNames names;
+  {
+    const MutexGuard lock(usage->mutex);
+    names = usage->unread_in_documents;
+  }
+  const SetContent& content = SetAccess::content(set);
+  for (const auto& [name, read] : usage->read) {
+    if (usage->all_read) break;
+    if (read) continue;
+    const Position position = content.position_of(name);
+    const std::ptrdiff_t order = position.origin == nullptr ? 0 : -static_cast<std::ptrdiff_t>(position.origin->rank);
+    if (names.size() == kUnreadNamesMax && order >= names.rbegin()->first) continue;
+    std::string text = line_prefix(position.line) + printable(name, kPathBytesMax);
+    if (position.origin != nullptr) text = key_of(*position.origin) + (content.document ? ": " + text : "");
+    add_unread(names, order, std::move(text));
+  }
+  return names;
+}
+
+}  // namespace
+
+TextMap::const_iterator SetContent::find(std::string_view name) const { return values.find(name); }
 
 const Value* SetContent::node(std::string_view name) const {
   const auto found = nodes.find(name);
@@ -72,13 +104,6 @@ ConfigSet SetAccess::with_trimmed(const ConfigSet& set, const std::vector<std::s
   return copy;
 }
 
-ConfigSet set_below(std::string_view prefix, TextMap values, Revision revision) {
-  auto content = std::make_shared<SetContent>();
-  content->values = std::move(values);
-  content->slash_optional = !prefix.ends_with('/');
-  return SetAccess::make(std::move(content), revision);
-}
-
 void mark_read(const ConfigSet& document, const Value& value) {
   if (SetAccess::content(document).ambiguous.empty()) return;
   SetUsage& usage = *SetAccess::usage(document);
@@ -96,20 +121,21 @@ void report_unread(const ConfigSet& set, const std::string& name, const ConfigSe
   SetUsage* usage = SetAccess::usage(set);
   if (usage == nullptr) return;
   usage->enabled = true;
-  const std::vector<std::string> names = document.unread();
+  const UnreadNames names = unread_names(document);
   const MutexGuard lock(usage->mutex);
-  std::set<std::string>& unread = usage->unread_in_documents;
   // A name that has an origin begins with its key already.
   const bool has_origins = SetAccess::content(document).document->position.origin != nullptr;
-  for (const std::string& inner : names) {
-    if (unread.size() < kUnreadNamesMax) unread.insert(has_origins ? inner : printable(name) + ": " + inner);
-  }
+  for (const auto& [order, inner] : names)
+    add_unread(usage->unread_in_documents, order, has_origins ? inner : printable(name) + ": " + inner);
 }
 
 }  // namespace internal::config
 
-ConfigSet::ConfigSet(std::map<std::string, std::string, std::less<>> values, Revision revision)
-    : ConfigSet(internal::config::set_below("/", std::move(values), revision)) {}
+ConfigSet::ConfigSet(std::map<std::string, std::string, std::less<>> values, Revision revision) {
+  auto content = std::make_shared<internal::config::SetContent>();
+  content->values = std::move(values);
+  *this = internal::config::SetAccess::make(std::move(content), revision);
+}
 
 const std::string* ConfigSet::find(std::string_view name) const {
   if (!content_) return nullptr;
@@ -125,25 +151,8 @@ const std::map<std::string, std::string, std::less<>>& ConfigSet::values() const
 }
 
 std::vector<std::string> ConfigSet::unread() const {
-  namespace config = internal::config;
-  if (!usage_ || !usage_->enabled) return {};
   std::vector<std::string> names;
-  {
-    config::SetUsage& usage = *usage_;
-    const internal::MutexGuard lock(usage.mutex);
-    names.assign(usage.unread_in_documents.begin(), usage.unread_in_documents.end());
-  }
-  for (const auto& [name, read] : usage_->read) {
-    if (usage_->all_read || names.size() == config::kUnreadNamesMax) break;
-    if (read) continue;
-    const config::Position position = content_->position_of(name);
-    const std::string inner = config::line_prefix(position.line) + config::printable(name, config::kPathBytesMax);
-    if (position.origin == nullptr) {
-      names.push_back(inner);
-    } else {
-      names.push_back(config::key_of(*position.origin) + (content_->document ? ": " + inner : ""));
-    }
-  }
+  for (const auto& [order, name] : internal::config::unread_names(*this)) names.push_back(name);
   return names;
 }
 

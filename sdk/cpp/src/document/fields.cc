@@ -86,9 +86,6 @@ Setting part_of(const Setting& parent, std::string_view name) {
   const SetContent& content = parent.content();
   Setting part{.set = parent.set, .path = parent.below().append(name)};
   if (content.nested) part.node = parent.is_root ? content.node(name) : descend(*parent.node, name);
-  if (parent.is_root && content.slash_optional && !has_names_below(part)) {
-    if (Setting slashed{.set = parent.set, .path = '/' + part.path}; has_names_below(slashed)) return slashed;
-  }
   return part;
 }
 

@@ -42,7 +42,6 @@ struct AmbiguousName {
 
 struct SetContent {
   TextMap values;
-  bool slash_optional = false;  // the prefix lacks a final slash, so "workers" also finds "/workers"
 
   // Only for a set with layers or decrypted values:
   std::map<std::string, std::vector<Source>, std::less<>> sources;  // of each value; the last one wins
@@ -69,9 +68,6 @@ struct SetAccess {
   // A copy in which the named values, if present, are trimmed. Reading the copy counts as reading `set`.
   static ConfigSet with_trimmed(const ConfigSet& set, const std::vector<std::string>& names);
 };
-
-// The set of the keys below `prefix`.
-ConfigSet set_below(std::string_view prefix, TextMap values, Revision revision);
 
 // For the ambiguous names of a document: records that a field has read this very value.
 void mark_read(const ConfigSet& document, const Value& value);

@@ -9,9 +9,9 @@
 
 #include "conclave/config.h"
 #include "conclave/config_releases.h"
+#include "conclave/watch.h"
 #include "conclave/yaml.h"
 #include "config/config_values.h"
-#include "config/last_good_config.h"
 #include "config/release_layout.h"
 #include "runtime/guarded.h"
 #include "runtime/random.h"
@@ -30,6 +30,7 @@ using testing::encrypted;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
+using ::testing::StartsWith;
 
 constexpr const char* kSecret = "marked-s3cret-91c4";
 constexpr const char* kOtherIdentity = "AGE-SECRET-KEY-13JDGJQ2AAPYQV92257SKU6A7EPTHLM4AXKU224GLVN28MXZDZW9QF2V7EJ\n";
@@ -160,6 +161,52 @@ TEST_F(ConfigLayers, ErrorsAndUnreadNamesGiveTheLayer) {
   EXPECT_TRUE(reaches(reloader, {3, 0}));
 }
 
+TEST_F(ConfigLayers, TheUnreadNamesOfTheOwnLayerComeFirst) {
+  std::string foreign;
+  for (int i = 0; i < 25; ++i) {
+    foreign += "foreign" + std::to_string(i) + ": 1\n";
+    put("common/foreign" + std::to_string(i), "1");
+  }
+  put("common/app.yaml", foreign);
+  put("orders/app.yaml", "pool: {onw: 2}");
+  put("orders/stray", "1");
+  const Reloader reloader = start(options());
+  EXPECT_TRUE(log.gets("no field reads: orders/app.yaml: line 1: pool.onw; orders/stray; common/app.yaml: line 1"));
+}
+
+TEST_F(ConfigLayers, AReaderWithDefaultOptionsIsCounted) {
+  (void)publish(orders, {{"app.yaml", "pool: {own: 1}"}});
+  const Reloader named = start_reporting(options());
+  const auto own = Fields<Settings>{}.optional("pool.own", &Settings::own, between(0, 5));
+  const Reloader plain = start({.prefix = "orders/", .bind = yaml_document("app.yaml", own), .call = {.timeout = 30s}});
+  EXPECT_EQ(roll_out(orders, "pool: {own: 6}", true).outcome, RolloutOutcome::kFailed);
+}
+
+TEST_F(ConfigLayers, AReaderWithoutAnIdEmptiesItsReportBeforeItLeaves) {
+  const std::string instances = internal::releases::Keys("orders/").instances();
+  Watch reports = Watch::open(client, {.key = instances, .prefix = true, .prev_kv = true, .puts = false}).or_throw();
+  reports.wait_ready().or_throw();
+  const auto last_report = [&](const std::string& id) {
+    auto config = options();
+    config.adoption = {.id = id, .ttl = 1h};
+    (void)Reloader::open(client, config).or_throw();
+    const WatchBatch removal = reports.next({.timeout = 30s}).or_throw();
+    return internal::releases::decode_report(removal.events.at(0).previous.value().value).or_throw();
+  };
+  EXPECT_EQ(last_report(""), internal::releases::ReportRecord{});
+  EXPECT_TRUE(last_report("named").accepts_canary);
+}
+
+TEST_F(ConfigLayers, APrefixThatCannotHaveReleasesStillReportsToItsLayers) {
+  (void)publish(common, {{"app.yaml", "pool: {shared: 1}"}});
+  put("a#b/app.yaml", "pool: {own: 2}");
+  const Reloader reloader = start(options("a#b/"));
+  EXPECT_EQ(roll_out(common, "pool: {shared: 2}").outcome, RolloutOutcome::kApplied);
+  EXPECT_EQ(reloader.snapshot()->value, (Settings{2, 2}));
+  EXPECT_EQ(testing::keys_below(client, "/config-releases/v1/a"), 0);
+  EXPECT_THAT(log.text(), Not(HasSubstr("configuration")));
+}
+
 TEST_F(ConfigLayers, UnusableListsOfLayersAreRefused) {
   for (const auto& [inherits, problem] : std::map<std::vector<std::string>, std::string>{
            {{"orders"}, "twice"}, {{"a", "a/"}, "twice"}, {{""}, "empty"}, {std::vector<std::string>(17, "a"), "16"}}) {
@@ -169,7 +216,7 @@ TEST_F(ConfigLayers, UnusableListsOfLayersAreRefused) {
   }
 }
 
-TEST_F(ConfigLayers, ALostLayerIsNotSkippedButADeletedOneIsEmpty) {
+TEST_F(ConfigLayers, NeitherALostNorADeletedLayerIsSkipped) {
   put("common/app.yaml", "pool: {shared: 1}");
   put("orders/app.yaml", "pool: {own: 2}");
   const Reloader reloader = start(options());
@@ -182,27 +229,9 @@ TEST_F(ConfigLayers, ALostLayerIsNotSkippedButADeletedOneIsEmpty) {
   EXPECT_EQ(reloader.snapshot()->value, (Settings{1, 2}));
   put("common/app.yaml", "pool: {shared: 4}");
   EXPECT_TRUE(reaches(reloader, {4, 3}));
-  (void)client.del("common/app.yaml").or_throw();
-  EXPECT_TRUE(reaches(reloader, {0, 3}));
-}
-
-// After a restore, the cluster can reach the revision of the previous values again before the reloader checks them.
-TEST_F(ConfigLayers, KeysThatAreWrittenAfterAViewDoNotHideALoss) {
-  const Revision restored = client.put("other", "").or_throw().revision;
-  const Revision written = client.put("orders/key", "new").or_throw().revision;
-  const Revision deleted = client.del("orders/key").or_throw().revision;
-  internal::ReloaderHooks hooks;
-  hooks.prefix = "orders/";
-  internal::LastGoodConfig last_good(*internal::Access::handle(client)->core(), hooks, [] {});
-  const auto values = std::make_shared<Result<ConfigMap>>(ConfigMap{{"key", "old"}});
-  last_good.set({.parts = {{.values = values}}, .revision = written});
-  const auto check_at = [&](Revision revision) {
-    const internal::ConfigView view{.layers = {{}}, .revision = revision, .resets = 1};
-    EXPECT_TRUE(testing::eventually([&] { return last_good.read_history(view, std::nullopt); }));
-    return last_good.check_not_lost(view, 0, std::nullopt);
-  };
-  EXPECT_FALSE(check_at(restored));
-  EXPECT_TRUE(check_at(deleted));
+  (void)client.del("orders/app.yaml").or_throw();
+  EXPECT_TRUE(rejections.gets("orders/: the prefix no longer has any keys"));
+  EXPECT_EQ(reloader.snapshot()->value, (Settings{4, 3}));
 }
 
 TEST_F(ConfigLayers, TheKeysOfAnInnerLayerDoNotHideALoss) {
@@ -218,8 +247,6 @@ TEST_F(ConfigLayers, TheKeysOfAnInnerLayerDoNotHideALoss) {
   put("common/app.yaml", "pool: {shared: 4}");
   EXPECT_TRUE(reaches(reloader, {4, 5}));
   EXPECT_THAT(log.text(), Not(HasSubstr("has no keys")));
-  (void)client.del("common/app.yaml").or_throw();
-  EXPECT_TRUE(reaches(reloader, {0, 5}) && log.gets("the layer \"common/\" has no keys"));
 }
 
 TEST_F(ConfigLayers, TheCacheFileHasAllLayersAndOnlyEncryptedSecrets) {
@@ -282,6 +309,35 @@ TEST_F(ConfigLayers, ABadCanaryLeavesThatOfAnotherLayerAlone) {
   EXPECT_EQ(reloader.release(), (RunningRelease{.number = 3, .canary = true}));
   (void)common.abort().or_throw();
   EXPECT_TRUE(reaches(reloader, {1, 3}));
+}
+
+TEST_F(ConfigLayers, GoodCanariesRunBesideAnyNumberOfBadOnes) {
+  auto config = options();
+  config.inherits = {"a/", "b/", "c/", "d/"};
+  config.adoption = {.id = "pod-0"};
+  config.bind = [](const ConfigSet& set) -> Result<Settings> {
+    Settings settings;
+    for (const auto& [name, value] : set.values()) {
+      if (value == "bad") return fail(Code::kInvalidArgument, name + " is bad");
+      settings.password += value == "good" ? name : "";
+    }
+    return settings;
+  };
+  const auto canary = [&](const std::string& layer, const std::string& value) {
+    const auto releases = ConfigReleases::open(client, layer).or_throw();
+    return releases.wait(publish(releases, {{layer, value}}, true), {.abort_on_failure = false}).or_throw();
+  };
+  for (const char* layer : {"a", "b", "c", "d", "orders"})
+    (void)publish(ConfigReleases::open(client, layer).or_throw(), {{layer, "live"}});
+  const Reloader reloader = start(config);
+  EXPECT_THAT(canary("a", "bad").instances.at(0).reason, HasSubstr("a is bad"));
+  EXPECT_THAT(canary("c", "bad").instances.at(0).reason, HasSubstr("c is bad"));
+  EXPECT_EQ(canary("b", "good").outcome, RolloutOutcome::kApplied);
+  EXPECT_THAT(canary("d", "bad").instances.at(0).reason, HasSubstr("d is bad"));
+  EXPECT_EQ(canary("orders", "good").outcome, RolloutOutcome::kApplied);
+  EXPECT_EQ(reloader.snapshot()->value.password, "borders");
+  config.adoption = {.id = "pod-1"};
+  EXPECT_TRUE(reaches(start(config), {.password = "borders"}));
 }
 
 TEST_F(ConfigLayers, AReleaseDuringAnotherLayersCanaryBecomesTheLastGoodOne) {
@@ -360,11 +416,19 @@ TEST_F(ConfigLayers, NoMessageQuotesThePreviousSecret) {
   EXPECT_THAT(log.text() + rejections.text(), Not(HasSubstr("s3cret")));
 }
 
-TEST_F(ConfigLayers, ASecretWithoutAnIdentityGetsAWarning) {
-  put("common/app.yaml", "password: plain");
-  put("common/app.yaml.age", encrypted("password: new"));
-  EXPECT_EQ(start(options()).snapshot()->value.password, "plain");
-  EXPECT_TRUE(log.gets("identity_file: not set, so common/app.yaml.age stays encrypted"));
+TEST_F(ConfigLayers, ASecretWithoutAnIdentityIsRejected) {
+  put("orders/app.yaml", "password: changeme");
+  put("orders/dog.age", "unknown");
+  auto alone = options();
+  alone.inherits.clear();
+  const Reloader reloader = start_reporting(options());
+  put("orders/app.yaml.age", encrypted("password: new"));
+  EXPECT_TRUE(rejections.gets("orders/app.yaml.age: cannot decrypt it"));
+  alone.call.timeout = 3s;
+  const auto refused = open(alone, server.options());
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, Code::kPermissionDenied);
+  EXPECT_THAT(refused.error().message, StartsWith("orders/app.yaml.age: cannot decrypt it: no identity is given"));
 }
 
 TEST_F(ConfigLayers, AWrongKeyIsARejectionUntilTheIdentityFileHasTheRightOne) {
@@ -386,6 +450,22 @@ TEST_F(ConfigLayers, AWrongKeyIsARejectionUntilTheIdentityFileHasTheRightOne) {
   EXPECT_TRUE(log.gets("its previous keys stay in use"));
   std::ofstream(config.identity_file) << kOtherIdentity << "AGE-SECRET-KEY-1TYPO";
   EXPECT_TRUE(log.gets("line 2 is no valid private key") && log.gets("so a restart would fail: orders/app.yaml.age"));
+}
+
+TEST_F(ConfigLayers, APrefixWithoutItsSlashLoadsOnlyItsOwnKeysAlsoFromAnOldCacheFile) {
+  put("orders/key", "1");
+  put("orders-eu/key", "2");
+  ConfigOptions<ConfigMap> config{.prefix = "orders",
+                                  .bind = [](const ConfigSet& set) { return set.values(); },
+                                  .cache_file = cache,
+                                  .call = {.timeout = 30s},
+                                  .adoption = std::nullopt};
+  const auto loaded = [&] { return ConfigReloader<ConfigMap>::open(client, config).or_throw().snapshot()->value; };
+  EXPECT_EQ(loaded(), (ConfigMap{{"key", "1"}}));
+  server.kill();
+  config.call.timeout = 200ms;
+  internal::write_config(cache, "orders", {.values = {{"/key", "3"}, {"-eu/key", "4"}}}).or_throw();
+  EXPECT_EQ(loaded(), (ConfigMap{{"key", "3"}}));
 }
 
 using ConfigLayerRoles = LayersTest;
