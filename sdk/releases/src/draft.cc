@@ -83,9 +83,9 @@ Status add_secret_findings(const Store& store, const ConfigEdit& edit, const Enc
 }  // namespace
 
 Result<Draft> make_draft(const Store& store, const ConfigEdit& edit, DraftOptions options) {
-  if (auto sole = store.check_sole_history(); !sole) return fail(sole.error());
   auto snapshot = store.snapshot();
   if (!snapshot) return fail(snapshot.error());
+  if (auto sole = store.check_sole_history(); !sole) return fail(sole.error());
   if (auto valid = check_new_prefix(store, snapshot->state); !valid) return fail(valid.error());
   if (auto counted = check_live_key_count(store, *snapshot); !counted) return fail(counted.error());
   const auto encrypted = encrypt_edit(edit);

@@ -139,8 +139,8 @@ Result<Released> ConfigReleases::publish(const ConfigEdit& edit, const ReleaseOp
 Result<Released> ConfigReleases::rollback(std::int64_t number, const ReleaseOptions& options,
                                           const EditBase& based_on) const {
   const internal::releases::Store store(client_, prefix_, options.call);
-  if (auto sole = store.check_sole_history(); !sole) return fail(sole.error());
   const auto record = store.record(number);
+  if (auto sole = record ? Status{} : store.check_sole_history(); !sole) return fail(sole.error());
   if (!record) return fail(record.error());
   auto values = store.content(number, record->digest);
   if (!values) return fail(values.error());

@@ -125,6 +125,7 @@ TEST_F(Releases, TheLimitsFitTheServer) {
     for (std::size_t i = 0; i < kReleaseKeysMax; ++i) {
       std::string name = (i < renamed ? letter : 'z') + std::to_string(i);
       name.resize(kReleaseNameBytesMax, '"');
+      name[kReleaseNameBytesMax / 2] = '/';  // a path component has at most 255 bytes
       const std::size_t bytes = kReleaseBytesMax / kReleaseKeysMax + (i == 0 ? kReleaseBytesMax % kReleaseKeysMax : 0);
       values[name] = std::string(bytes - name.size() - 1, '\1') + letter;
     }
