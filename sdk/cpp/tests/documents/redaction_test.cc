@@ -34,7 +34,7 @@ std::string logged_by_schema(const std::string& schema, const std::string& docum
 TEST(Redaction, Readers) {
   const auto yaml = yaml_document("db", database_fields());
   EXPECT_EQ(without_values(rejection(yaml, "pin: *secret")),
-            "db: line 1, column 7: the alias <value> has no anchor before it");
+            "db: line 1, column 6: the alias <value> has no anchor before it");
   EXPECT_EQ(without_values(rejection(yaml, "secret")),
             "db: line 1, column 1: expected a mapping of names to values, but found <value>");
   EXPECT_EQ(without_values(rejection(toml_document("db", database_fields()), "pin = trusecret")),
@@ -64,7 +64,7 @@ TEST(Redaction, CoversAMessageThatTheApplicationCopied) {
   const Schema schema = Schema::parse(R"({"properties": {"pin": {"maximum": 64}}})").or_throw();
   EXPECT_EQ(copied(schema.check_document(R"({"pin": 4711})").error()), "tenant: line 1: pin: <value> is more than 64");
   EXPECT_EQ(copied(read_yaml("pin: *secret").error()),
-            "tenant: line 1, column 7: the alias <value> has no anchor before it");
+            "tenant: line 1, column 6: the alias <value> has no anchor before it");
   EXPECT_EQ(copied(read_toml("pin = trusecret").error()),
             "tenant: line 1, column 10: not TOML: Error while parsing boolean: expected <value>");
 }
