@@ -54,37 +54,40 @@ std::vector<Option> with_release_options(std::vector<Option> options) {
 }
 
 Command config_schema_command() {
-  return {.name = "schema",
-          .summary = "Manage the JSON Schema that releases must satisfy",
-          .subcommands = {
-              {.name = "set",
-               .usage = "PREFIX FILE",
-               .min_arguments = 2,
-               .max_arguments = 2,
-               .summary = "Store the schema of a prefix",
-               .details = "Without --document, the schema describes the keys below PREFIX as one object. With --inherits, it describes the merge of a release and the live keys of those layers, which publishers must then be allowed to read.",
-               .example = "conclavectl config schema set config/orders/ schema.json --document app.yaml",
-               .options = {{.name = "document", .value = "NAME", .help = "The document that the schema describes"},
-                           {.name = "inherits", .value = "PREFIX", .help = "A lower layer; repeatable, and later ones win"},
-                           {.name = "coerce", .help = "Convert values to the types of the schema, as C++ reloaders do"},
-                           {.name = "force", .help = "Store it even if the live keys or the canary violate it"}},
-               .output = Output::kFixed,
-               .run = explain_denial<run_config_schema_set>},
-              {.name = "get",
-               .usage = "PREFIX",
-               .min_arguments = 1,
-               .max_arguments = 1,
-               .summary = "Print the schema of a prefix",
-               .example = "conclavectl config schema get config/orders/",
-               .run = explain_denial<run_config_schema_get>},
-              {.name = "remove",
-               .usage = "PREFIX",
-               .min_arguments = 1,
-               .max_arguments = 1,
-               .summary = "Remove the schema of a prefix",
-               .example = "conclavectl config schema remove config/orders/",
-               .output = Output::kFixed,
-               .run = explain_denial<run_config_schema_remove>}}};
+  return {
+      .name = "schema",
+      .summary = "Manage the JSON Schema that releases must satisfy",
+      .subcommands = {
+          {.name = "set",
+           .usage = "PREFIX FILE",
+           .min_arguments = 2,
+           .max_arguments = 2,
+           .summary = "Store the schema of a prefix",
+           .details = "Without --document, the schema describes the keys below PREFIX as one object. With --inherits, "
+                      "it describes the merge of a release and the live keys of those layers, which publishers must "
+                      "then be allowed to read.",
+           .example = "conclavectl config schema set config/orders/ schema.json --document app.yaml",
+           .options = {{.name = "document", .value = "NAME", .help = "The document that the schema describes"},
+                       {.name = "inherits", .value = "PREFIX", .help = "A lower layer; repeatable, and later ones win"},
+                       {.name = "coerce", .help = "Convert values to the types of the schema, as C++ reloaders do"},
+                       {.name = "force", .help = "Store it even if the live keys or the canary violate it"}},
+           .output = Output::kFixed,
+           .run = explain_denial<run_config_schema_set>},
+          {.name = "get",
+           .usage = "PREFIX",
+           .min_arguments = 1,
+           .max_arguments = 1,
+           .summary = "Print the schema of a prefix",
+           .example = "conclavectl config schema get config/orders/",
+           .run = explain_denial<run_config_schema_get>},
+          {.name = "remove",
+           .usage = "PREFIX",
+           .min_arguments = 1,
+           .max_arguments = 1,
+           .summary = "Remove the schema of a prefix",
+           .example = "conclavectl config schema remove config/orders/",
+           .output = Output::kFixed,
+           .run = explain_denial<run_config_schema_remove>}}};
 }
 
 std::vector<Command> config_commands() {

@@ -17,8 +17,6 @@ void run_config_publish(Context& context, const Arguments& arguments);
 void run_config_rollback(Context& context, const Arguments& arguments);
 void run_config_promote(Context& context, const Arguments& arguments);
 void run_config_abort(Context& context, const Arguments& arguments);
-void run_config_schema_set(Context& context, const Arguments& arguments);
-void run_config_schema_remove(Context& context, const Arguments& arguments);
 void run_config_retention(Context& context, const Arguments& arguments);
 
 // config_inspect.cc
@@ -27,6 +25,14 @@ void run_config_status(Context& context, const Arguments& arguments);
 void run_config_get(Context& context, const Arguments& arguments);
 void run_config_history(Context& context, const Arguments& arguments);
 void run_config_diff(Context& context, const Arguments& arguments);
+
+// config_schema.cc
+conclave::ReleaseSchema read_release_schema(const std::string& path, const Arguments& arguments);
+void run_config_schema_set(Context& context, const Arguments& arguments);
 void run_config_schema_get(Context& context, const Arguments& arguments);
+void run_config_schema_remove(Context& context, const Arguments& arguments);
+
+// config_check.cc
+void run_config_check(Context& context, const Arguments& arguments);
 
 }  // namespace ctl

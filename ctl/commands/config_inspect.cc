@@ -182,9 +182,10 @@ void run_config_status(Context& context, const Arguments& arguments) {
     drift.emplace_back(change.name).append(" ").append(to_string(change.kind));
   if (status.live) print_status_row("Drift:", drift.empty() ? "none" : join(drift, ", "));
   if (status.schema)
-    print_status_row("Schema:", "for " + (status.schema->document.empty() ? "all keys" : status.schema->document) +
-                                    (status.schema->coerce ? ", with coercion" : "") +
- (status.schema->inherits.empty() ? "" : ", over " + join(status.schema->inherits, ", ")));
+    print_status_row("Schema:",
+                     "for " + (status.schema->document.empty() ? "all keys" : status.schema->document) +
+                         (status.schema->coerce ? ", with coercion" : "") +
+                         (status.schema->inherits.empty() ? "" : ", over " + join(status.schema->inherits, ", ")));
   print_status_row("Retention:", std::to_string(status.retention));
   print_status_instances(status, arguments.flag("all"));
   explain_status(status);

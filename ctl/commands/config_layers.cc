@@ -1,6 +1,9 @@
 #include "ctl/commands/config_layers.h"
 
 #include <algorithm>
+#include <set>
+#include <tuple>
+#include <utility>
 
 #include "conclave/config_layers.h"
 #include "conclave/txn.h"
@@ -43,7 +46,7 @@ std::vector<conclave::ConfigLayer> read_config_layers(Context& context, const Ar
   return layers;
 }
 
-// They cannot be read here, and none replaces another: a service lays each over its plain key.
+// None replaces another: a service lays each over its plain key.
 std::vector<conclave::EffectiveValue> take_encrypted(std::vector<conclave::ConfigLayer>& layers) {
   std::vector<conclave::EffectiveValue> encrypted;
   for (conclave::ConfigLayer& layer : layers) {
@@ -67,25 +70,48 @@ void print_merged_key(Context& context, const conclave::ConfigSet& set, const st
   context.json() ? print_json(config_value_json(*text)) : print(*text);
 }
 
+conclave::ConfigSet merge_or_throw(const std::vector<conclave::ConfigLayer>& layers,
+                                   const std::vector<conclave::AgeIdentity>& identities = {}) {
+  auto set = conclave::merge_layers(layers, {}, identities);
+  if (!set) throw Failure(Exit::kError, set.error().message);
+  return std::move(*set);
+}
+
+// Hides each value that the layers do not also yield without their encrypted keys.
+void hide_decrypted(std::vector<conclave::EffectiveValue>& values, const conclave::ConfigSet& plain) {
+  std::set<std::tuple<std::string, std::string, std::string, std::string>> shown;
+  for (const auto& [key, name, value, layer] : conclave::effective_values(plain))
+    shown.emplace(key, name, value, layer);
+  for (auto& [key, name, value, layer] : values) {
+    if (!shown.contains({key, name, value, layer})) value = kEncryptedMark;
+  }
+}
+
 }  // namespace
 
 void print_layered_config(Context& context, const Arguments& arguments) {
   if (arguments.given("release") || arguments.given("overwritten-by"))
     throw Failure(Exit::kBadArguments, "--inherits reads the live keys, so it excludes --release and --overwritten-by");
-  std::vector<conclave::ConfigLayer> layers = read_config_layers(context, arguments);
-  const std::vector<conclave::EffectiveValue> encrypted = take_encrypted(layers);
-  const auto set = conclave::merge_layers(layers);
-  if (!set) throw Failure(Exit::kError, set.error().message);
-  if (arguments.positional.size() == 2) return print_merged_key(context, *set, arguments.positional[1], encrypted);
+  print_merged_layers(context, arguments, read_config_layers(context, arguments));
+}
 
-  std::vector<conclave::EffectiveValue> values = conclave::effective_values(*set);
+void print_merged_layers(Context& context, const Arguments& arguments, const std::vector<conclave::ConfigLayer>& layers,
+                         const std::vector<conclave::AgeIdentity>& identities) {
+  std::vector<conclave::ConfigLayer> plain = layers;
+  std::vector<conclave::EffectiveValue> encrypted = take_encrypted(plain);
+  if (!identities.empty()) encrypted.clear();
+  const conclave::ConfigSet set = merge_or_throw(identities.empty() ? plain : layers, identities);
+  if (arguments.positional.size() == 2) return print_merged_key(context, set, arguments.positional[1], encrypted);
+
+  std::vector<conclave::EffectiveValue> values = conclave::effective_values(set);
+  if (!identities.empty()) hide_decrypted(values, merge_or_throw(plain));
   values.insert(values.end(), encrypted.begin(), encrypted.end());
   if (values.empty()) throw Failure(Exit::kError, "no layer has any values");
   std::ranges::stable_sort(values, {}, &conclave::EffectiveValue::key);
   Json list = Json::array();
   for (const auto& [key, name, value, layer] : values) {
     if (context.json()) {
-      const bool is_encrypted = conclave::name_without_age(key) && value == kEncryptedMark;
+      const bool is_encrypted = (conclave::name_without_age(key) || !identities.empty()) && value == kEncryptedMark;
       list.push_back({{"key", key},
                       {"name", name},
                       {"value", is_encrypted ? Json{{"encrypted", true}} : config_value_json(value)},

@@ -4,7 +4,8 @@ if(NOT TARGET conclave_schema)
   return()
 endif()
 conclave_sdk_component(releases LIBS conclave_schema
-  SOURCES src/adoption.cc src/canary.cc src/draft.cc src/drift.cc src/formats.cc src/nesting.cc
+  SOURCES src/adoption.cc src/canary.cc src/conformance.cc src/draft.cc src/drift.cc src/file_names.cc src/formats.cc
+          src/nesting.cc src/offline_check.cc
           src/prefixes.cc src/publish.cc src/settings.cc src/status.cc src/steps.cc src/store.cc src/types.cc
           src/validation.cc src/wait.cc
           src/exposure.cc src/key_prefixes.cc src/restore.cc src/secrets.cc)

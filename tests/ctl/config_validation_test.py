@@ -142,6 +142,13 @@ class ValidationTest(PrefixTest):
             for step in ("publish", good), ("schema set", good), ("retention", 5):
                 self.assertIn(cause, self.refused(1, *step))
 
+    def test_new_names_that_cannot_be_files_are_refused(self):
+        self.ctl("put", self.prefix + "/old", "1")
+        self.config("publish", "--set", "file=1", "--set", "directory/a=1")
+        for name in "/extra.yaml", "a//b", "a/", "../a", "a/./b", ".Conclave/a", "a/" * 32 + "b", "a" * 256, "file/a", "directory":
+            self.assertIn("cannot be that of a file", self.refused(1, "publish", "--set", name + "={}", "--no-validate"))
+        self.config("publish", "--set", "/old=2")
+
     def test_a_document_is_checked_with_its_own_types(self):
         lists = [{"type": "array", "items": {"type": kind}} for kind in ("integer", "string")]
         schema = {"properties": {"hosts": {"type": "array"}, "version": {"type": "string"}, "ports": {"oneOf": lists},

@@ -54,6 +54,22 @@ class Differential(unittest.TestCase):
             return schema, reference_verdicts(schema, [generators.document(random) for _ in DOCUMENTS])
         self.compare(["document", "nested"], case)
 
+    def test_a_reloader_accepts_valid_documents(self):
+        """Except that it binds dotted names, and applies the keywords of other drafts."""
+        def without_dots(value):
+            return json.loads(json.dumps(value).replace("a.b", "ba"))
+
+        lines = []
+        for random in map(Random, SEEDS):
+            schema = without_dots(generators.schema(random))
+            if "2020-12" in schema["$schema"] and '"dependencies"' not in json.dumps(schema):
+                verdicts = reference_verdicts(schema, [without_dots(generators.document(random)) for _ in range(30)])
+                lines += [f"schema {json.dumps(schema)}"] + [f"unquoted {json.dumps(document)}" for document, valid in verdicts
+                                                             if valid and isinstance(document, dict)]
+        output = subprocess.check_output([os.environ["SCHEMA_DRIVER"]], input="\n".join(lines), text=True).splitlines()
+        self.assertGreater(sum(line.startswith("unquoted") for line in lines), len(SEEDS) / 10)
+        self.assertEqual([(line, result) for line, result in zip(lines, output, strict=True) if result != "ok"], [])
+
     def test_keys_get_the_verdict_of_the_document_that_they_stand_for(self):
         def case(random):
             definitions = {}

@@ -2,6 +2,7 @@
 //   schema    sets the schema for the following lines
 //   document  Schema::check_document
 //   nested    check_typed
+//   unquoted  Schema::check for a document whose numbers and booleans are untyped text, as in YAML
 //   flat      check_typed for keys, given as an object of strings
 //   reloader  Schema::check for such keys
 #include <iostream>
@@ -14,11 +15,22 @@ namespace {
 
 namespace config = conclave::internal::config;
 
+void remove_types(config::Value& value) {
+  if (value.is(config::Value::Kind::kNumber) || value.is(config::Value::Kind::kBoolean))
+    value.kind = config::Value::Kind::kUntyped;
+  for (config::Value& item : value.items) remove_types(item);
+  for (auto& member : value.members) remove_types(member.second);
+}
+
 conclave::Status check(const conclave::Schema& schema, const std::string& command, const std::string& json) {
   if (command == "document") return schema.check_document(json);
   auto tree = config::read_tree(config::parse_json, json, {});
   if (!tree) return conclave::fail(tree.error());
   if (command == "nested") return conclave::internal::check_typed(schema, *tree, config::Layout::kNested);
+  if (command == "unquoted") {
+    remove_types(*tree);
+    return schema.check(config::SetAccess::make(config::content_of(std::move(*tree), config::Layout::kNested), {}));
+  }
   config::TextMap keys;
   for (auto& [name, value] : tree->members) {
     value.kind = config::Value::Kind::kUntyped;

@@ -1,7 +1,7 @@
 // The schema and the retention limit of a prefix.
 #include <utility>
 
-#include "document/text.h"
+#include "conformance.h"
 #include "steps.h"
 #include "validation.h"
 
@@ -12,9 +12,11 @@ namespace {
 
 Status check_current_values(const Store& store, const Snapshot& snapshot, const SchemaRecord& schema) {
   const auto check = [&](const std::string& what, const Values& values) -> Status {
-    const auto violation = find_violation(store.prefix(), values, schema);
-    if (!violation) return {};
-    return store.refuse(Code::kFailedPrecondition, "the schema rejects " + what + ": " + to_string(*violation) +
+    const auto violation = find_violation(store, values, schema);
+    if (!violation) return fail(violation.error());
+    const std::optional<ConfigProblem>& problem = *violation;
+    if (!problem) return {};
+    return store.refuse(Code::kFailedPrecondition, "the schema rejects " + what + ": " + to_string(*problem) +
                                                        "; correct that first, or force the change");
   };
   if (!snapshot.values.empty()) {
@@ -38,15 +40,13 @@ Result<std::optional<ReleaseSchema>> ConfigReleases::schema(const CallOptions& c
 Status ConfigReleases::set_schema(const ReleaseSchema& schema, const SchemaOptions& options) const {
   using namespace internal::releases;
   const Store store(client_, prefix_, options.call);
-  auto text = internal::config::decode_document(schema.text, kReleaseBytesMax);
-  if (!text) return fail(Code::kInvalidArgument, "Schema: " + text.error().message);
-  const SchemaRecord record{.document = schema.document, .text = std::move(*text), .typed = !schema.coerce};
-  if (auto valid = check_schema(record); !valid) return valid;
+  const auto record = schema_record(schema, prefix_);
+  if (!record) return fail(record.error());
   const auto snapshot = store.snapshot();
   if (!snapshot) return fail(snapshot.error());
   if (auto valid = check_new_prefix(store, snapshot->state); !valid) return valid;
 
-  const std::string value = encode(record);
+  const std::string value = encode(*record);
   Step step{.witness = store.keys().schema(), .judge = [&](const StoredState&, const std::optional<KeyValue>& stored) {
               if (stored && stored->value == value) return Verdict::kWritten;
               const Revision modified = stored ? stored->mod_revision : Revision{};
@@ -55,7 +55,7 @@ Status ConfigReleases::set_schema(const ReleaseSchema& schema, const SchemaOptio
   require_settings(step.txn, store, *snapshot);
   if (!options.force) {
     if (auto counted = check_live_key_count(store, *snapshot); !counted) return counted;
-    if (auto valid = check_current_values(store, *snapshot, record); !valid) return valid;
+    if (auto valid = check_current_values(store, *snapshot, *record); !valid) return valid;
     require_live_keys(step.txn, store, *snapshot);
   }
   step.txn.then(op::put(store.keys().schema(), value));

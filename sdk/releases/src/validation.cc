@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "conclave/document.h"
-#include "conclave/schema.h"
 #include "conclave/text.h"
+#include "conformance.h"
 #include "document/merge.h"
 #include "document/set_content.h"
 #include "document/text.h"
@@ -13,23 +13,12 @@
 #include "formats.h"
 #include "secrets.h"
 #include "steps.h"
-#include "typed_check.h"
 
 namespace conclave::inline v1::internal::releases {
 namespace {
 
-constexpr std::size_t kSchemaDocumentsMax = 100;  // each has its own limit of work
 constexpr std::size_t kLabelsMax = 16;
 constexpr std::size_t kLabelBytesMax = 256;
-
-ConfigProblem problem_from(std::string name, const Error& error) {
-  const std::uint32_t line = error.detail.line;
-  if (line == 0) return {.name = std::move(name), .message = error.message};
-  // Drops "line 3: ", or "line 3, " before a column.
-  return {.name = std::move(name),
-          .line = static_cast<int>(line),
-          .message = error.message.substr(config::line_prefix(line).size())};
-}
 
 // Why a reader could take the text for another one.
 std::optional<std::string> look_alike_problem(const std::string& text) {
@@ -55,42 +44,6 @@ std::optional<std::string> size_problem(const Values& values) {
   if (bytes <= kReleaseBytesMax) return std::nullopt;
   return "the release would have " + std::to_string(bytes) + " bytes of names and values; the limit is " +
          std::to_string(kReleaseBytesMax);
-}
-
-Status check_keys(const Schema& schema, bool typed, const Values& values, const HiddenMembers& hidden) {
-  if (!typed) return check_coercing(schema, ConfigSet(values, {}), hidden);
-  config::Value mapping{.kind = config::Value::Kind::kMapping};
-  for (const auto& [name, text] : values)
-    mapping.members.emplace_back(name, config::Value{.kind = config::Value::Kind::kUntyped, .text = text});
-  return check_typed(schema, mapping, config::Layout::kFlat, hidden);
-}
-
-Status check_file(const Schema& schema, bool typed, const std::string& name, const Values& values,
-                  const HiddenMembers& hidden) {
-  const auto file = values.find(name);
-  if (file == values.end() && hidden) return {};
-  if (file == values.end()) return fail(Code::kInvalidArgument, "missing, but the schema requires it");
-  const Format* format = format_of(name);
-  if (format == nullptr) return fail(Code::kInvalidArgument, "the format is unknown");
-  if (!typed && format->read_as_reloader != nullptr) {
-    // Coercion is defined only for the files that a reloader reads.
-    if (const auto set = format->read_as_reloader(file->second, {}, {})) return check_coercing(schema, *set, hidden);
-  }
-  config::Warnings ignored;
-  auto documents = read_documents(*format, name, file->second, ignored);
-  if (!documents) {
-    documents.error().message += "; the schema of this prefix needs a well-formed document";
-    return fail(std::move(documents.error()));
-  }
-  if (documents->size() > kSchemaDocumentsMax)
-    return fail(Code::kInvalidArgument,
-                "a schema checks at most " + std::to_string(kSchemaDocumentsMax) + " documents in a file");
-  // Programs read a YAML file without documents as having no settings, so `required` must see it as such.
-  if (documents->empty()) documents->push_back({.kind = config::Value::Kind::kMapping});
-  for (const config::Value& document : *documents) {
-    if (auto checked = check_typed(schema, document, format->layout, hidden); !checked) return checked;
-  }
-  return {};
 }
 
 // A new file may be blank. One that replaces settings is more often what a failed export has left.
@@ -123,6 +76,15 @@ void warn_of_unloadable_files(EditCheck& check) {
 
 }  // namespace
 
+ConfigProblem problem_from(std::string name, const Error& error) {
+  const std::uint32_t line = error.detail.line;
+  if (line == 0) return {.name = std::move(name), .message = error.message};
+  // Drops "line 3: ", or "line 3, " before a column.
+  return {.name = std::move(name),
+          .line = static_cast<int>(line),
+          .message = error.message.substr(config::line_prefix(line).size())};
+}
+
 std::optional<std::string> name_problem(const std::string& name, bool is_new) {
   if (name.size() > kReleaseNameBytesMax)
     return "the name is longer than " + std::to_string(kReleaseNameBytesMax) + " bytes";
@@ -154,53 +116,29 @@ std::optional<ConfigProblem> check_syntax(const std::string& name, const std::st
   return std::nullopt;
 }
 
-std::optional<ConfigProblem> find_violation(const std::string& /*prefix*/, const Values& values,
-                                            const SchemaRecord& schema) {
-  const auto parsed = Schema::parse(schema.text);
-  if (!parsed) return ConfigProblem{.message = "the stored schema is invalid: " + parsed.error().message};
-  const auto check = [&](const Values& visible, const HiddenMembers& hidden) {
-    return schema.document.empty() ? check_keys(*parsed, schema.typed, visible, hidden)
-                                   : check_file(*parsed, schema.typed, schema.document, visible, hidden);
-  };
-  // A schema may describe NAME.age itself, so the values are first checked as they are stored.
-  Status checked = check(values, nullptr);
-  if (checked) return std::nullopt;
-  Values visible;
-  std::vector<std::string> secrets;
-  for (const auto& [name, value] : values) {
-    if (!is_encrypted(name, value)) {
-      visible.emplace(name, value);
-    } else if (const std::string secret(name_without_age(name).value_or(""));
-               schema.document.empty() || secret == schema.document) {
-      secrets.push_back(secret + ".");
-    }
-  }
-  const auto is_hidden = [&](const std::string& path) {
-    const auto is_within = [&](const std::string& secret) { return path.empty() || secret.starts_with(path + "."); };
-    return !schema.document.empty() || std::ranges::any_of(secrets, is_within);
-  };
-  if (!secrets.empty()) checked = check(visible, is_hidden);
-  if (checked) return std::nullopt;
-  return problem_from(schema.document, checked.error());
-}
-
-Result<EditCheck> check_step(const Store& store, const Snapshot& snapshot, const Values& values, Checks checks) {
-  const auto drifted = drifted_names(store, snapshot);
-  if (!drifted) return fail(drifted.error());
-  EditCheck check{.changes = diff_config(snapshot.values, values)};
+EditCheck check_values(const Values& live, const Values& values, const std::set<std::string>& drifted, Checks checks) {
+  EditCheck check{.changes = diff_config(live, values)};
   std::set<std::string> changed;
   for (const ConfigChange& change : check.changes) {
     changed.insert(change.name);
-    if (drifted->contains(change.name)) check.overwritten.push_back(change.name);
+    if (drifted.contains(change.name)) check.overwritten.push_back(change.name);
   }
   if (auto problem = size_problem(values)) {
     check.problems.push_back({.message = std::move(*problem)});
     return check;
   }
+  const auto file_of = [](const std::string& name, const std::string& value) {
+    return is_encrypted(name, value) ? std::string(name_without_age(name).value_or("")) : name;
+  };
+  Values files;
+  for (const auto& [name, value] : values) files.try_emplace(file_of(name, value));
   for (const auto& [name, value] : values) {
-    if (auto problem = name_problem(name, checks.new_names && !snapshot.values.contains(name))) {
+    const bool is_new = checks.new_names && !live.contains(name);
+    if (auto problem = name_problem(name, is_new)) {
       check.problems.push_back({.name = name, .message = std::move(*problem)});
-    } else if (checks.syntax && (changed.contains(name) || drifted->contains(name))) {
+    } else if (const auto why = is_new ? file_name_problem(file_of(name, value), files) : std::nullopt) {
+      check.problems.push_back({.name = name, .message = "the name cannot be that of a file: " + *why});
+    } else if (checks.syntax && (changed.contains(name) || drifted.contains(name))) {
       if (auto error = check_syntax(name, value, check.warnings))
         (changed.contains(name) ? check.problems : check.warnings).push_back(std::move(*error));
     }
@@ -209,16 +147,27 @@ Result<EditCheck> check_step(const Store& store, const Snapshot& snapshot, const
     refuse_emptied_files(check);
     warn_of_unloadable_files(check);
   }
+  return check;
+}
+
+Result<EditCheck> check_step(const Store& store, const Snapshot& snapshot, const Values& values, Checks checks) {
+  const auto drifted = drifted_names(store, snapshot);
+  if (!drifted) return fail(drifted.error());
+  EditCheck check = check_values(snapshot.values, values, *drifted, checks);
+  if (size_problem(values)) return check;
   if (const auto& schema = snapshot.schema;
       schema && std::ranges::count(check.problems, schema->document, &ConfigProblem::name) == 0) {
     const bool loses_secret = std::ranges::any_of(check.changes, [&](const ConfigChange& change) {
       return !change.after && is_encrypted(change) && name_without_age(change.name) == schema->document;
     });
-    const bool unchanged = schema->document.empty() ? changed.empty()
-                                                    : values.contains(schema->document) &&
-                                                          !changed.contains(schema->document) && !loses_secret;
-    if (auto violation = find_violation(store.prefix(), values, *schema))
-      (unchanged ? check.warnings : check.problems).push_back(std::move(*violation));
+    const bool unchanged = schema->document.empty()
+                               ? check.changes.empty()
+                               : values.contains(schema->document) &&
+                                     std::ranges::count(check.changes, schema->document, &ConfigChange::name) == 0 &&
+                                     !loses_secret;
+    const auto violation = find_violation(store, values, *schema);
+    if (!violation) return fail(violation.error());
+    if (const auto& problem = *violation) (unchanged ? check.warnings : check.problems).push_back(*problem);
   }
   if (auto problem = change_count_problem(store, snapshot, values); problem && check.problems.empty())
     check.problems.push_back(std::move(*problem));
@@ -230,17 +179,6 @@ Status check_new_prefix(const Store& store, const StateRecord& state) {
   if (!problem || state.last != 0) return {};
   return fail(Code::kInvalidArgument,
               "the prefix " + config::quote(store.prefix()) + " " + *problem + "; nothing was written");
-}
-
-Status check_schema(const SchemaRecord& schema) {
-  if (auto valid = check_text("the schema", schema.text, kReleaseBytesMax); !valid) return valid;
-  if (!schema.document.empty() && (name_problem(schema.document, true) || format_of(schema.document) == nullptr)) {
-    return fail(Code::kInvalidArgument,
-                "the schema's document " + config::quote(schema.document) +
-                    " must be a name that ends in .json, .yaml, .yml, .toml, .properties or .env");
-  }
-  if (const auto parsed = Schema::parse(schema.text); !parsed) return fail(parsed.error());
-  return {};
 }
 
 Status check_text(const std::string& what, std::string_view text, std::size_t bytes_max) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,11 @@ struct Checks {
 // Checks the step from the live keys to `values`. The fault of a value that stays the same is at most a warning.
 Result<EditCheck> check_step(const Store& store, const Snapshot& snapshot, const Values& values, Checks checks);
 
+// The part of it that needs neither a cluster nor the schema. `drifted`: the live keys that were written directly.
+EditCheck check_values(const Values& live, const Values& values, const std::set<std::string>& drifted, Checks checks);
+
+ConfigProblem problem_from(std::string name, const Error& error);
+
 std::optional<std::string> name_problem(const std::string& name, bool is_new);
 
 // Returns the syntax error, if any.
@@ -27,12 +33,6 @@ std::optional<ConfigProblem> check_syntax(const std::string& name, const std::st
 
 // Refuses a prefix that only looks like another one, unless it has releases already.
 Status check_new_prefix(const Store& store, const StateRecord& state);
-
-// Only the schema's verdict, or the syntax error of the document that it describes.
-std::optional<ConfigProblem> find_violation(const std::string& prefix, const Values& values,
-                                            const SchemaRecord& schema);
-
-Status check_schema(const SchemaRecord& schema);  // kInvalidArgument if it cannot be used
 
 // Requires UTF-8 within the limit. `what` names the text in the error.
 Status check_text(const std::string& what, std::string_view text, std::size_t bytes_max);

@@ -20,8 +20,8 @@ namespace conclave::inline v1::internal {
 
 class Checker {
  public:
-  Checker(const SchemaRules& rules, CheckMode mode, HiddenMembers hidden = nullptr)
-      : evaluation_(rules, mode), hidden_(std::move(hidden)), text_mode_(mode) {}
+  Checker(const SchemaRules& rules, CheckMode mode, HiddenMembers hidden = nullptr, bool all_drafts = false)
+      : evaluation_(rules, mode, all_drafts), hidden_(std::move(hidden)), text_mode_(mode) {}
 
   Status check(const Value& document);  // kInvalidArgument with the place and what is wrong there
 

@@ -29,10 +29,14 @@ enum class CheckMode : std::uint8_t {
 
 class Evaluation {
  public:
-  Evaluation(const SchemaRules& rules, CheckMode mode) : rules_(rules), mode_(mode) {}
+  // `all_drafts`: the keywords of all drafts count in kFlat, too.
+  Evaluation(const SchemaRules& rules, CheckMode mode, bool all_drafts = false)
+      : rules_(rules),
+        mode_(mode),
+        draft_(all_drafts || mode == CheckMode::kCoercing ? Draft::kUndeclared : rules.draft) {}
 
   CheckMode mode() const { return mode_; }
-  Draft draft() const { return mode_ == CheckMode::kCoercing ? Draft::kUndeclared : rules_.draft; }
+  Draft draft() const { return draft_; }
   const Value& root() const { return rules_.root; }
 
   // Null if the keyword is absent, or has no effect in the schema's draft.
@@ -52,6 +56,7 @@ class Evaluation {
  private:
   const SchemaRules& rules_;
   const CheckMode mode_;
+  const Draft draft_;
   std::optional<ErrorText> pattern_failure_;  // which pattern exceeded a limit
   std::size_t spent_ = 0;
 };

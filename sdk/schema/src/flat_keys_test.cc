@@ -80,6 +80,12 @@ TEST(FlatKeys, IndexesFormAListWhenPublished) {
   EXPECT_THAT(published(rules, {{"a.4000000000.port", "1"}}), HasSubstr("is not of type array"));
 }
 
+TEST(Reloader, AcceptsTheListsThatIndexesFormWhenPublished) {
+  const char* rules = R"({"required": ["a"], "properties": {"a": {"type": "array", "items": {"maximum": 9}}}})";
+  EXPECT_EQ(both(rules, {{"a.0", "1"}, {"a.1", "2"}}), "fits");
+  EXPECT_NE(reloaded(rules, ConfigSet({{"a.0", "1"}, {"a.1", "10"}}, {})), "fits");
+}
+
 TEST(FlatKeys, IndexesSatisfyARequiredList) {
   EXPECT_EQ(both(R"({"properties": {"a": {"type": "array"}}, "anyOf": [{"required": ["a"]}]})", {{"a.0.port", "1"}}),
             "fits");
@@ -134,7 +140,7 @@ TEST(FlatText, HasTheFirstTypeThatTheSchemaAllows) {
       {R"({"minLength": 4})", "1234", "123"},
   };
   for (const auto& [rules, valid, invalid] : cases) {
-    EXPECT_EQ(published(for_a(rules), {{"a", valid}}), "fits") << rules;
+    EXPECT_EQ(both(for_a(rules), {{"a", valid}}), "fits") << rules;
     EXPECT_THAT(published(for_a(rules), {{"a", invalid}}), ::testing::StartsWith("a")) << rules;
   }
 }

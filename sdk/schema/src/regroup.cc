@@ -79,7 +79,7 @@ class Regrouper {
       describes_object |= expected.describes_object;
     }
     if (types != 0 && (types & kObjectType) == 0) {
-      // A reloader forms no list from indexes, but they do satisfy a subschema that only requires it.
+      // Coercion forms no list from indexes, but they do satisfy a subschema that only requires it.
       const bool only_required =
           declared_.contains(parent) && schemas_for(evaluation_, {{&schema_}}, {.name = parent}).empty();
       return (evaluation_.mode() == CheckMode::kFlat || only_required) && (types & kArrayType) != 0 &&

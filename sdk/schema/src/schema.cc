@@ -1,9 +1,12 @@
 #include "conclave/schema.h"
 
+#include <cmath>
+
 #include "checker.h"
 #include "document/set_content.h"
 #include "rules.h"
 #include "typed_check.h"
+#include "untyped.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -21,9 +24,41 @@ internal::Value mapping_of(const internal::config::SetContent& content) {
   return mapping;
 }
 
-Status check_set(internal::Checker& checker, const ConfigSet& set) {
+void give_natural_types(internal::Value& value) {
+  if (value.is(internal::Value::Kind::kUntyped)) {
+    value = internal::with_natural_type(value);
+    // These are numbers in YAML, although no field reads them.
+    const bool negative = value.text.starts_with('-');
+    const std::string word = value.text.substr(negative || value.text.starts_with('+') ? 1 : 0);
+    if (word == ".inf" || word == ".Inf" || word == ".INF") {
+      value.kind = internal::Value::Kind::kNumber;
+      value.number = negative ? -HUGE_VALL : HUGE_VALL;
+    }
+  }
+  for (internal::Value& item : value.items) give_natural_types(item);
+  for (auto& member : value.members) give_natural_types(member.second);
+}
+
+// Coercion lets 8 be a string, so it fails {"not": {"type": "string"}}. Values are therefore also valid with the types
+// that a publisher gives them. Returns the names of the padded values.
+Result<std::vector<std::string>> check_as_reloader(const internal::SchemaRules& rules, const internal::Value& document,
+                                                   bool nested, const internal::HiddenMembers& hidden) {
+  using internal::CheckMode;
+  internal::Checker coercing(rules, CheckMode::kCoercing, hidden);
+  const Status checked = coercing.check(document);
+  if (checked) return coercing.padded_names();
+  internal::Value typed = document;
+  if (nested) give_natural_types(typed);
+  internal::Checker published(rules, nested ? CheckMode::kCoercing : CheckMode::kFlat, hidden, true);
+  if (published.check(typed)) return published.padded_names();
+  return fail(checked.error());
+}
+
+Result<std::vector<std::string>> check_set(const internal::SchemaRules& rules, const ConfigSet& set,
+                                           const internal::HiddenMembers& hidden) {
   const auto& content = internal::config::SetAccess::content(set);
-  return content.document ? checker.check(*content.document) : checker.check(mapping_of(content));
+  return content.document ? check_as_reloader(rules, *content.document, content.nested, hidden)
+                          : check_as_reloader(rules, mapping_of(content), false, hidden);
 }
 
 }  // namespace
@@ -46,11 +81,9 @@ Status Schema::check(const ConfigSet& set) const {
 }
 
 Result<ConfigSet> Schema::accept(const ConfigSet& set) const {
-  using internal::config::SetAccess;
-  internal::Checker checker(*rules_, internal::CheckMode::kCoercing);
-  auto checked = check_set(checker, set);
-  if (!checked) return fail(std::move(checked.error()));
-  return SetAccess::with_trimmed(set, checker.padded_names());
+  const auto padded = check_set(*rules_, set, nullptr);
+  if (!padded) return fail(padded.error());
+  return internal::config::SetAccess::with_trimmed(set, *padded);
 }
 
 struct internal::SchemaAccess {
@@ -64,9 +97,32 @@ Status internal::check_typed(const Schema& schema, const Value& document, config
 }
 
 Status internal::check_coercing(const Schema& schema, const ConfigSet& set, const HiddenMembers& hidden) {
-  const SchemaRules& rules = SchemaAccess::rules(schema);
-  Checker checker(rules, CheckMode::kCoercing, hidden);
-  return check_set(checker, set);
+  const auto checked = check_set(SchemaAccess::rules(schema), set, hidden);
+  return checked ? Status() : fail(checked.error());
+}
+
+Status internal::check_coercing(const Schema& schema, const Value& document, config::Layout layout,
+                                const HiddenMembers& hidden) {
+  const auto checked =
+      check_as_reloader(SchemaAccess::rules(schema), document, layout == config::Layout::kNested, hidden);
+  return checked ? Status() : fail(checked.error());
+}
+
+bool internal::is_about_other_members(const Schema& schema, const std::vector<std::string>& names) {
+  Evaluation evaluation(SchemaAccess::rules(schema), CheckMode::kCoercing);
+  Expectations expectations(evaluation);
+  const Expectation& root = expectations.of(evaluation.root());
+  bool has_rules = !root.names.empty();
+  for (const std::string& name : names) {
+    if (root.names.contains(name)) return false;
+    for (const Value* map : root.maps) {
+      has_rules |= map->find("patternProperties") != nullptr;
+      for (const AppliedSchema& rule : schemas_for(evaluation, {{map}}, {.name = name})) {
+        if (rule.schema != map->find("additionalProperties") || !rule.schema->members.empty()) return false;
+      }
+    }
+  }
+  return has_rules;
 }
 
 }  // namespace v1

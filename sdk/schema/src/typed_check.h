@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "conclave/result.h"
 #include "conclave/schema.h"
@@ -23,5 +24,10 @@ Status check_typed(const Schema& schema, const config::Value& document, config::
 
 // Schema::check for a set that may be incomplete.
 Status check_coercing(const Schema& schema, const ConfigSet& set, const HiddenMembers& hidden);
+Status check_coercing(const Schema& schema, const config::Value& document, config::Layout layout,
+                      const HiddenMembers& hidden);
+
+// Whether the schema has rules for members, but none for any of these.
+bool is_about_other_members(const Schema& schema, const std::vector<std::string>& names);
 
 }  // namespace conclave::inline v1::internal

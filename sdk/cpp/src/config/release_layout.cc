@@ -192,14 +192,21 @@ std::string encode(const SchemaRecord& schema) {
   Json json = new_record();
   json.set("document", schema.document).set("text", schema.text);
   if (schema.typed) json.set("typed", true);
+  if (!schema.inherits.empty()) json.set("inherits", Json::Array(schema.inherits.begin(), schema.inherits.end()));
   return json.dump();
 }
 
 Result<SchemaRecord> decode_schema(std::string_view text) {
   return decode_record<SchemaRecord>("schema", text, [](const Json& json, MemberReader& read) {
     read.require(!json.has("typed") || json["typed"].is_bool(), "typed");
-    return SchemaRecord{
+    read.require(!json.has("inherits") || json["inherits"].is_array(), "inherits");
+    SchemaRecord schema{
         .document = read.text(json, "document"), .text = read.text(json, "text"), .typed = json["typed"].boolean()};
+    for (const Json& layer : json["inherits"].items()) {
+      read.require(layer.is_string() && !layer.text().empty(), "inherits");
+      schema.inherits.push_back(layer.text());
+    }
+    return schema;
   });
 }
 

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "conclave/result.h"
 
@@ -96,7 +97,8 @@ struct ReleaseRecord {
 struct SchemaRecord {
   std::string document = {};  // empty: the schema describes the keys as one object
   std::string text = {};
-  bool typed = false;  // false: values are coerced, as reloaders do
+  bool typed = false;                      // false: values are coerced, as reloaders do
+  std::vector<std::string> inherits = {};  // the prefixes whose live keys are merged below the values
   friend bool operator==(const SchemaRecord&, const SchemaRecord&) = default;
 };
 

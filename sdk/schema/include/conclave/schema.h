@@ -44,7 +44,7 @@ class Schema {
   // Checks the keys of a prefix, or the document that the set was read from. Nested properties and dotted names
   // ("pool.workers") match each other. Text without a type of its own (a key's value, an unquoted YAML scalar) is read
   // as the schema asks, by the rules of Fields: "8" as an integer, "north, south" as an array. The keywords of all
-  // drafts apply, also beside a $ref.
+  // drafts apply, also beside a $ref. It accepts all values that can be published against this schema.
   Status check(const ConfigSet& set) const;
 
   // Like check, but returns the set to bind: a value that matched an `enum` or `const` apart from surrounding white
