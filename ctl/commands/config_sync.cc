@@ -29,12 +29,7 @@ std::string complete_sync_prefix(const std::string& prefix) {
 
 mode_t read_sync_mode(const Arguments& arguments) {
   const bool decrypts = arguments.given("identity");
-  if (!arguments.given("mode")) {
-    if (decrypts) return S_IRUSR | S_IWUSR;
-    const mode_t mask = ::umask(0);
-    ::umask(mask);
-    return (0644 & ~mask) | S_IRUSR;
-  }
+  if (!arguments.given("mode")) return decrypts ? S_IRUSR | S_IWUSR : existing_file_mode(arguments.positional[1]);
   const std::string_view text = trim(arguments.text("mode"));
   mode_t mode = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), mode, 8);
@@ -46,9 +41,10 @@ mode_t read_sync_mode(const Arguments& arguments) {
 }
 
 std::optional<conclave::AdoptionOptions> read_sync_adoption(const Arguments& arguments) {
-  if (!arguments.given("id") && !arguments.given("label")) return std::nullopt;
-  if (arguments.flag("once"))
-    throw Failure(Exit::kBadArguments, "--once cannot be used with --id or --label, which need a running process");
+  if (arguments.flag("once") || arguments.flag("no-adoption")) {
+    if (!arguments.given("id") && !arguments.given("label")) return std::nullopt;
+    throw Failure(Exit::kBadArguments, "--id and --label cannot be used with --once or --no-adoption");
+  }
   conclave::AdoptionOptions adoption{.id = arguments.text("id")};
   if (!arguments.given("label")) return adoption;
   for (const std::string& label : arguments.setting("label").values) {
@@ -68,8 +64,7 @@ std::optional<ReloadCommand> read_reload_command(const Arguments& arguments, con
   if (trim(arguments.text("exec")).empty()) throw Failure(Exit::kBadArguments, "--exec must not be empty");
   const std::string directory = std::filesystem::absolute(arguments.positional[1]);
   return ReloadCommand(arguments.text("exec"), timeout,
-                       {{"CONCLAVE_SYNC_DIR", directory}, {"CONCLAVE_SYNC_PREFIX", prefix}},
-                       arguments.given("identity"));
+                       {{"CONCLAVE_SYNC_DIR", directory}, {"CONCLAVE_SYNC_PREFIX", prefix}});
 }
 
 void log_sync_rejection(conclave::Revision revision, const conclave::Error& why) {
@@ -91,11 +86,12 @@ conclave::Client open_sync_client(Context& context) {
 
 conclave::ConfigOptions<bool> read_sync_source(const Arguments& arguments, const std::string& prefix) {
   conclave::ConfigOptions<bool> options{.prefix = prefix, .identity_file = arguments.text("identity")};
+  options.adoption = read_sync_adoption(arguments);
   if (arguments.given("identity") && options.identity_file.empty())
     throw Failure(Exit::kBadArguments, "--identity must not be empty");
   if (arguments.given("inherits")) options.inherits = arguments.setting("inherits").values;
   for (std::string& layer : options.inherits) layer = complete_sync_prefix(layer);
-  // FileSync decides whether there may be no files, but only the reloader sees that one of several layers is lost.
+  // FileSync decides whether there may be no files, but only the reloader sees that one of several layers is empty.
   options.allow_empty = options.inherits.empty() || arguments.flag("allow-empty");
   if (!options.inherits.empty()) {
     options.cache_file = std::filesystem::path(arguments.positional[1]) / kSyncStateDirectory / "layers";
@@ -136,7 +132,6 @@ void run_config_sync(Context& context, const Arguments& arguments) {
   const std::string prefix = complete_sync_prefix(arguments.positional[0]);
   if (prefix.empty() || arguments.positional[1].empty())
     throw Failure(Exit::kBadArguments, "PREFIX and DIR must not be empty");
-  auto adoption = read_sync_adoption(arguments);
   conclave::ConfigOptions<bool> options = read_sync_source(arguments, prefix);
   const std::stop_token stop = context.stop();
   FileSync files({.prefix = prefix,
@@ -144,6 +139,7 @@ void run_config_sync(Context& context, const Arguments& arguments) {
                   .path = arguments.positional[1],
                   .command = read_reload_command(arguments, prefix),
                   .mode = read_sync_mode(arguments),
+                  .decrypts = arguments.given("identity"),
                   .allow_empty = arguments.flag("allow-empty"),
                   .once = arguments.flag("once")});
   if (arguments.flag("once")) return sync_files_once(context, files, std::move(options));
@@ -159,7 +155,6 @@ void run_config_sync(Context& context, const Arguments& arguments) {
     };
     options.on_rejected = log_sync_rejection;
     options.call = {.timeout = std::chrono::milliseconds::max(), .stop = stop};
-    options.adoption = std::move(adoption);
     options.recheck = [&files] { return files.recheck(); };
     const auto reloader = conclave::ConfigReloader<bool>::open(client, std::move(options));
     if (!reloader && !stop.stop_requested()) throw Failure(Exit::kBadArguments, reloader.error().message);
@@ -183,24 +178,26 @@ Command config_sync_command() {
           "never replaced or removed. If the command of --exec fails, the change is rejected: the previous "
           "files are restored and the command runs again, unless it exited with 75 to report that it "
           "has not touched the program. Local failures are retried. A prefix without keys is "
-          "rejected. With --id or --label, the instance reports which "
+          "rejected. Unless --once is given, the instance reports which "
           "release it runs and takes part in canaries.",
       .example =
           "conclavectl config sync config/nginx/ /etc/nginx/conf.d --exec '"
           "nginx -t || exit 75; nginx -s reload || nginx'",
-      .options = {{.name = "allow-empty", .help = "Accept a prefix without keys, and remove the synced files"},
-                  {.name = "exec", .value = "COMMAND", .help = "Shell command to run after each change"},
-                  {.name = "exec-timeout", .value = "DURATION", .help = "Time limit of the command", .fallback = "30s"},
-                  {.name = "id", .value = "ID", .help = "Report adoption under this instance ID"},
-                  {.name = "identity",
-                   .value = "FILE",
-                   .help = "Decrypt each key NAME.age into NAME with these keys of age-keygen"},
-                  {.name = "inherits", .value = "PREFIX", .help = "A lower layer; repeatable, and later ones win"},
-                  {.name = "label", .value = "KEY=VALUE", .help = "Report adoption with this label; may be repeated"},
-                  {.name = "mode",
-                   .value = "OCTAL",
-                   .help = "Permissions of the files; by default 0644 less the umask, with --identity 0600"},
-                  {.name = "once", .help = "Update the files once and exit"}},
+      .options =
+          {{.name = "allow-empty", .help = "Accept a prefix or layer without keys, and remove its files"},
+           {.name = "exec", .value = "COMMAND", .help = "Shell command to run after each change"},
+           {.name = "exec-timeout", .value = "DURATION", .help = "Time limit of the command", .fallback = "30s"},
+           {.name = "id", .value = "ID", .help = "Report adoption under this instance ID"},
+           {.name = "identity",
+            .value = "FILE",
+            .help = "Decrypt each key NAME.age into NAME with these keys of age-keygen"},
+           {.name = "inherits", .value = "PREFIX", .help = "A lower layer; repeatable, and later ones win"},
+           {.name = "label", .value = "KEY=VALUE", .help = "Report adoption with this label; may be repeated"},
+           {.name = "mode",
+            .value = "OCTAL",
+            .help = "Permissions of the files; by default unchanged, and 0600 in a new directory or with --identity"},
+           {.name = "no-adoption", .help = "Write no report, and take no canary"},
+           {.name = "once", .help = "Update the files once and exit"}},
       .output = Output::kFixed,
       .run = run_config_sync};
 }

@@ -78,6 +78,7 @@ conclave::Result<bool> FileSync::update(const SyncFiles& files, conclave::Revisi
   directory_->claim();
   if (shown && !directory_->is_pending()) {
     accepted_ = files;
+    directory_->commit(options_.decrypts);  // an older version may have left a removed secret
     if (!std::exchange(announced_, true) || retry) print_diagnostic("conclavectl: up to date: " + what);
     return true;
   }
@@ -97,7 +98,7 @@ conclave::Result<bool> FileSync::update(const SyncFiles& files, conclave::Revisi
   bool suspect = false;
   if (untouched && settled) {
     directory_->roll_back();
-    directory_->commit();
+    directory_->commit(options_.decrypts);
   } else if (has_fallback) {
     const bool restored = restore_previous_files(retry);
     if (!restored && stays) directory_->show(files);
@@ -113,7 +114,7 @@ conclave::Status FileSync::load_visible_files(bool quiet) {
     if (auto ran = options_.command->run(quiet); !ran) return ran;
   }
   accepted_ = std::move(files);
-  directory_->commit();
+  directory_->commit(options_.decrypts);
   return {};
 }
 

@@ -25,6 +25,7 @@ class FileSync {
     std::string path;
     std::optional<ReloadCommand> command;
     mode_t mode;
+    bool decrypts;
     bool allow_empty;
     bool once;  // no retry will follow
   };

@@ -22,7 +22,6 @@
 namespace ctl {
 namespace {
 
-constexpr std::size_t kErrorTailMax = 300;
 constexpr std::size_t kErrorPipeBytes = 65536;
 constexpr int kRunningPollMillis = 5;
 
@@ -102,8 +101,8 @@ class ErrorPipe {
 }  // namespace
 
 ReloadCommand::ReloadCommand(std::string command, std::chrono::milliseconds timeout,
-                             std::map<std::string, std::string> variables, bool reads_secrets)
-    : command_(std::move(command)), timeout_(timeout), variables_(std::move(variables)), reads_secrets_(reads_secrets) {
+                             std::map<std::string, std::string> variables)
+    : command_(std::move(command)), timeout_(timeout), variables_(std::move(variables)) {
   ::signal(SIGCHLD, SIG_DFL);  // if it was inherited as ignored, the exit status would be lost
 }
 
@@ -111,15 +110,12 @@ conclave::Status ReloadCommand::run(bool quiet) const try {
   const ErrorPipe errors;
   const auto started = std::chrono::steady_clock::now();
   const pid_t pid = spawn_shell(command_, variables_, errors.write_end(), STDERR_FILENO);
-  std::string tail;
   std::string problem;
   int status = 0;
   for (bool running = true; running;) {
     running = ::waitpid(pid, &status, WNOHANG) == 0;
     const std::string text = errors.read(running ? kRunningPollMillis : 0);
     if (!quiet && !text.empty()) write_stderr(text);
-    if (!reads_secrets_) tail += text;
-    if (tail.size() > kErrorTailMax) tail.erase(0, tail.size() - kErrorTailMax);
     const auto elapsed = std::chrono::steady_clock::now() - started;
     if (running && std::chrono::duration_cast<std::chrono::milliseconds>(elapsed) >= timeout_) {
       ::kill(-pid, SIGKILL);
@@ -131,10 +127,8 @@ conclave::Status ReloadCommand::run(bool quiet) const try {
     problem = WIFSIGNALED(status) ? "the command was ended by signal " + std::to_string(WTERMSIG(status))
                                   : "the command exited with status " + std::to_string(WEXITSTATUS(status));
   }
-  tail.erase(tail.find_last_not_of(" \t\r\n") + 1);
   const bool untouched = WIFEXITED(status) && WEXITSTATUS(status) == EX_TEMPFAIL;
-  return conclave::fail(untouched ? conclave::Code::kFailedPrecondition : conclave::Code::kInvalidArgument,
-                        problem + (tail.empty() ? "" : ": " + escape(tail)));
+  return conclave::fail(untouched ? conclave::Code::kFailedPrecondition : conclave::Code::kInvalidArgument, problem);
 } catch (const Failure& failure) {
   return conclave::fail(conclave::Code::kResourceExhausted, failure.what());
 }

@@ -11,21 +11,19 @@ namespace ctl {
 
 class ReloadCommand {
  public:
-  // `variables` are added to the environment. With `reads_secrets`, errors omit the command's output.
-  ReloadCommand(std::string command, std::chrono::milliseconds timeout, std::map<std::string, std::string> variables,
-                bool reads_secrets);
+  // `variables` are added to the environment.
+  ReloadCommand(std::string command, std::chrono::milliseconds timeout, std::map<std::string, std::string> variables);
 
   // Runs it with /bin/sh in a process group of its own, which is killed at the timeout. Its stderr is copied to this
-  // process's unless `quiet`. An error has the exit status and the end of that output. Programs that the command leaves
-  // running can write to stderr even after this process has exited.
-  // kFailedPrecondition: with exit status 75, the command reports that it has not touched the program.
+  // process's unless `quiet`. An error has only the exit status, because the cluster stores it and the output can quote
+  // the host's secrets. Programs that the command leaves running can write to stderr even after this process has
+  // exited. kFailedPrecondition: with exit status 75, the command reports that it has not touched the program.
   conclave::Status run(bool quiet) const;
 
  private:
   std::string command_;
   std::chrono::milliseconds timeout_;
   std::map<std::string, std::string> variables_;
-  bool reads_secrets_;
 };
 
 }  // namespace ctl

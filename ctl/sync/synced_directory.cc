@@ -52,6 +52,19 @@ void collect_files(const Directory& directory, const std::string& below, SyncFil
 
 }  // namespace
 
+mode_t existing_file_mode(const std::string& path) {
+  namespace fs = std::filesystem;
+  const fs::path state = fs::path(path) / kSyncStateDirectory;
+  std::error_code error;
+  fs::recursive_directory_iterator entry(state / kCurrentGeneration, error);
+  if (error) return S_IRUSR | S_IWUSR;
+  while (entry != end(entry) && !entry->is_regular_file(error)) entry.increment(error);
+  const mode_t files = entry == end(entry) ? 0644 : static_cast<mode_t>(entry->status().permissions());
+  // A start with a narrower --mode changes the directory before it writes any file.
+  const mode_t readers = static_cast<mode_t>(fs::status(state).permissions()) & (S_IRGRP | S_IROTH);
+  return (files & (S_IRWXU | readers | readers >> 1 | readers >> 2)) | S_IRUSR;
+}
+
 SyncedDirectory::SyncedDirectory(std::string path, std::string prefix, std::vector<std::string> inherits,
                                  mode_t file_mode)
     : path_(std::move(path)),
@@ -244,8 +257,14 @@ void SyncedDirectory::accept() {
     state_.replace_link(kAcceptedGeneration, *current, state_);
 }
 
-void SyncedDirectory::commit() {
+void SyncedDirectory::commit(bool decrypted) {
   accept();
+  const auto current = state_.link_target(kCurrentGeneration);
+  const SyncFiles files = read_generation(current);
+  const auto is_gone = [&files](const auto& file) { return !files.contains(file.first); };
+  for (const std::string& other : generations()) {
+    if (other != current && (decrypted || std::ranges::any_of(read_generation(other), is_gone))) state_.remove(other);
+  }
   state_.remove(kPendingMarker);
   state_.sync();
 }

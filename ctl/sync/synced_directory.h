@@ -24,6 +24,9 @@
 
 namespace ctl {
 
+// The mode that an earlier sync gave the files in `path`. For a new directory, only the owner has access.
+mode_t existing_file_mode(const std::string& path);
+
 class SyncedDirectory {
  public:
   // Creates and locks the directory, and rolls back a change that was interrupted. Throws if the directory holds
@@ -45,7 +48,9 @@ class SyncedDirectory {
   // programs that are still reading it.
   void show(const SyncFiles& files);
   void accept();  // makes the visible files the accepted ones
-  void commit();  // accept(), and the files are no longer pending
+  // accept(), and the files are no longer pending. Deletes the previous generation if it may hold a removed secret: if
+  // it has a file that is gone, or with `decrypted` in any case, because a secret can be part of a merged document.
+  void commit(bool decrypted);
   // Returns to the accepted files or, if there are none, to those before show(). Returns false if there were none.
   bool roll_back();
 

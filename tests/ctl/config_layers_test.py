@@ -5,7 +5,7 @@ from pathlib import Path
 
 from accounts import FAST_HASHES, add_user, enable_auth, password, prefix
 from config_harness import PrefixTest
-from ctl_harness import Ctl
+from ctl_harness import TIMEOUT, Ctl, read_until
 from encryption.age_keys import AgeKey, reveals
 from sync_harness import SyncCase
 
@@ -67,6 +67,20 @@ class Get(PrefixTest):
         self.assertRegex(timed_out, 'cannot read the layer "eu/": .*permission denied')
         self.assertFalse((files / "app.yaml").exists())
 
+    def test_a_sync_that_may_not_report_says_so_once(self):
+        self.members[0].put("plain/app", "1")
+        for user, readable, files in (("blind", "other/", 2), ("mute", "/config-releases/", 3)):
+            add_user(self.members[0], user, read=prefix("plain/"))
+            self.ctl("role", "grant-permission", user, "read", readable, "--prefix")
+            reader = Ctl(self.members, "--user", f"{user}:{password(user)}")
+            process = reader.start(self, "config", "sync", "plain/", self.directory / user)
+            log = read_until(process.stderr.fileno(), b"synced")
+            self.members[0].put(f"plain/{user}", "2")
+            log += read_until(process.stderr.fileno(), b"synced %d files" % files)
+            process.terminate()
+            log += process.communicate(timeout=TIMEOUT)[1]
+            self.assertEqual(len([line for line in log.splitlines() if b"synced" not in line]), 1, log)
+
 
 class Sync(SyncCase):
     def setUp(self):
@@ -77,7 +91,7 @@ class Sync(SyncCase):
         self.members[0].put(self.common + "app.yaml", "host: a\npool: 1")
         self.store({"app.yaml": "pool: 2", "app.yaml.age": self.key.encrypt(f"password: {SECRET}"),
                     "tls/key.age": self.key.encrypt(SECRET)})
-        self.merged = {"app.yaml": f"host: a\npassword: {SECRET}\npool: 2\n", "tls/key": SECRET}
+        self.merged = {"app.yaml": f"host: a\npool: 2\npassword: {SECRET}\n", "tls/key": SECRET}
 
     def modes(self, wanted=lambda path: True):
         paths = (path for path in (self.dir, *self.dir.rglob("*")) if not path.is_symlink() and path.name != "layers")
@@ -90,7 +104,6 @@ class Sync(SyncCase):
         self.members[0].put(self.common + "level", "info")
         self.once(*self.options)
         self.assertEqual(self.files(), self.merged | {"level": "info"})
-        self.assertEqual(len(list(self.dir.glob(".conclave/files-*"))), 2)
         self.assertEqual(self.modes(), {0o600, 0o700})
 
     def test_only_a_group_can_be_given_access(self):
@@ -103,18 +116,45 @@ class Sync(SyncCase):
         self.assertEqual(stat.S_IMODE(record.stat().st_mode), 0o600)
         self.assertFalse(reveals(record.read_bytes(), SECRET))
 
-    def test_secrets_stay_private_when_the_identity_is_added_and_removed(self):
+    def test_a_secret_is_private_and_leaves_no_copy(self):
         def has_secret(path):
             return path.is_file() and reveals(path.read_bytes(), SECRET)
 
-        self.once("--inherits", self.common)
-        self.assertEqual(self.modes(), {0o644, 0o755})
+        self.store({"app.yaml.age": None, "tls/key.age": None})
+        self.once("--inherits", self.common, "--mode=0644")
+        self.store({"app.yaml.age": self.key.encrypt(f"password: {SECRET}")})
         self.once(*self.options)
-        self.assertEqual(self.files(), self.merged)
         self.assertEqual(self.modes(has_secret), {0o600})
         self.assertEqual(self.modes(lambda path: path.name in ("etc", ".conclave")), {0o700})
-        self.assertIn("readable by more users", self.once("--inherits", self.common))
-        self.assertEqual(self.modes(has_secret), {0o600})
+        self.store({"app.yaml.age": None})
+        self.once(*self.options)
+        self.assertEqual(self.modes(has_secret), set())
+
+    def test_a_missing_identity_keeps_the_files(self):
+        self.once(*self.options[2:])
+        files = self.files()
+        self.assertRegex(self.once(code=1), r"^Error: \S+app.yaml.age: cannot decrypt it: no identity .*--identity\n$")
+        self.follow()
+        self.wait_for(lambda: "no identity is given" in self.ctl("config", "status", self.prefix), "the rejection")
+        self.assertEqual(self.files(), files)
+
+    def test_a_private_key_in_place_of_a_file_is_not_quoted(self):
+        body = "Q7RZ" * 15
+        backups = self.outer / "backups"
+        backups.mkdir()
+        self.ctl("backup", "run", "--location", backups, "--recipient", self.key.recipient)
+        backup, = backups.rglob("*.age")
+        for key in (f"AGE-SECRET-KEY-1{body}", f"AGE-SECRET-KEY-PQ-1{body}", f"age-secret-key-pq-1{body}",
+                    f"AGE-PLUGIN-YUBIKEY-1{body}", f"-----BEGIN OPENSSH PRIVATE KEY-----\n{body}\n"):
+            for command in (("config", "sync", self.prefix, self.dir, "--once", "--identity"),
+                            ("config", "sync", self.prefix, self.dir, "--identity"),
+                            ("config", "publish", self.prefix, "--set", "a=1", "--encrypt-to"),
+                            ("backup", "run", "--location", backups, "--recipient"),
+                            ("backup", "fetch", "--location", backups, backup.relative_to(backups), self.outer / "snapshot", "--identity")):
+                with self.subTest(key=key[:20], command=command[:2]):
+                    done = self.ctl.run(*command, key, code=1 if command[1] == "sync" and "--once" in command else 128)
+                    self.assertRegex(done.stderr, "private key|not the key itself|expected a public key")
+                    self.assertNotIn(body, done.stdout + done.stderr)
 
     def test_once_fails_and_keeps_the_files(self):
         self.once(*self.options)
@@ -153,7 +193,8 @@ class Sync(SyncCase):
         self.assertEqual(self.files(), {"app.yaml": "host: b\npool: 3\n"})
         self.stop(process)
         self.ctl("del", self.common + "app.yaml")
-        self.assertIn(f'the layer "{self.common}" has no keys', self.once(*self.options))
+        self.assertIn(self.common + ": the prefix no longer has any keys", self.once(*self.options, code=1))
+        self.assertIn(f'the layer "{self.common}" has no keys', self.once(*self.options, "--allow-empty"))
         self.assertEqual(self.files(), own)
 
     def test_a_layer_that_was_lost_before_the_start_keeps_the_files(self):
@@ -179,7 +220,7 @@ class Sync(SyncCase):
         record = self.dir / ".conclave/inherits"
         record.unlink()
         self.once("--inherits", "config/common", "--inherits", "config/zone-eu/", *self.options[2:])
-        self.assertEqual(self.files()["app.yaml"], f"password: {SECRET}\npool: 2\n")
+        self.assertEqual(self.files()["app.yaml"], f"pool: 2\npassword: {SECRET}\n")
         self.assertEqual(record.read_bytes(), (Path(__file__).resolve().parents[1] / "golden/layers-1/inherits").read_bytes())
 
     def test_once_needs_the_cluster(self):

@@ -84,6 +84,31 @@ class DirectoryTest(SyncCase):
         self.once("--mode=0640")
         self.assertEqual(self.modes(".", "a", "a/b"), {0o750})
 
+    def test_a_new_directory_is_private_and_an_existing_one_keeps_its_mode(self):
+        self.store({"a/.env": "0"})
+        self.once()
+        self.assertEqual((self.modes("a/.env"), self.modes(".", "a", ".conclave")), ({0o600}, {0o700}))
+        for files, directories in ((0o640, 0o750), (0o755, 0o755), (0o400, 0o700)):
+            self.once(f"--mode={files:o}")
+            self.store({"a/.env": str(files)})
+            self.once()
+            self.assertEqual((self.modes("a/.env"), self.modes(".", "a", ".conclave")), ({files}, {directories}))
+
+    def test_a_removed_file_leaves_the_previous_generation(self):
+        def copies(name):
+            return len(list(self.dir.glob(f".conclave/files-*/{name}")))
+
+        self.store({"app": "1", "tls/key": "secret"})
+        self.once()
+        self.store({"app": "2"})
+        self.once()
+        self.assertEqual(copies("app"), 2)
+        self.store({"tls/key": None})
+        self.once("--exec", "false", code=1)
+        self.assertEqual(self.files(), {"app": "2", "tls/key": "secret"})
+        self.once()
+        self.assertEqual((self.files(), copies("tls/key")), ({"app": "2"}, 0))
+
     def test_a_mode_change_exposes_nothing_else(self):
         self.dir.mkdir(0o700)
         self.store({"shared/a": "1", "own/a": "1"})
@@ -102,8 +127,8 @@ class DirectoryTest(SyncCase):
         self.assertIn("up to date", self.once("--mode=0640", "--exec", LOG_APP))
         self.assertEqual(self.modes("sites"), {0o750})
         self.store({"app": "2\n", "sites/a.conf": None})
-        self.once("--mode=0640", "--exec", LOG_APP)
-        self.assertEqual((self.files(), self.runs()), ({"app": "2\n"}, ["2"]))
+        self.once("--exec", LOG_APP)
+        self.assertEqual((self.files(), self.runs(), self.modes("app")), ({"app": "2\n"}, ["2"], {0o640}))
 
 
 if __name__ == "__main__":

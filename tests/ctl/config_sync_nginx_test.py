@@ -108,7 +108,8 @@ class NginxTest(SyncCase):
             self.wait_for(lambda: "two" in bodies, "the second release")
             good = self.files()
 
-            self.assertIn("unknown directive", self.release("retrun 200 bad", "--wait", code=1))
+            self.assertIn("the command exited with status", self.release("retrun 200 bad", "--wait", code=1))
+            self.log_until(sync, "unknown directive")
             self.wait_for(lambda: self.files() == good, "the previous files, between two retries")
 
             self.wipe_cluster()
@@ -130,7 +131,8 @@ class NginxTest(SyncCase):
         self.follow("--exec", MANUAL_COMMAND, "--id=proxy-1")
         self.serves("one")
         self.reports("1 of 1 applied")
-        self.release(f"include {self.outer}/local.conf", "--wait", code=1)
+        self.release(f"include {self.outer}/local.conf")  # --wait would abort it
+        self.reports("proxy-1.*rejected")
         self.wait_for(lambda: self.runs().count("-t") >= 4, "two retries")
         self.assertEqual(self.runs().count("reload"), 1)
         (self.outer / "local.new").write_text("return 200 local;")

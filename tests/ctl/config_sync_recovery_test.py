@@ -32,7 +32,7 @@ class EmptyPrefixTest(SyncCase):
     def test_follows_a_cluster_that_came_back_empty(self):
         for _ in range(5):
             self.store({"app": "1\n"})
-        process = self.follow("--exec", LOG_APP)
+        process = self.follow("--exec", LOG_APP, "--no-adoption")  # reports would advance the revision
         self.log_until(process, "synced")
         self.wipe_cluster()
         self.log_until(process, "is left unchanged")
@@ -48,7 +48,7 @@ class RetryTest(SyncCase):
         process = self.follow("--exec", NEEDS_PROGRAM)
         self.log_until(process, "is not usable")
         self.store({"app": "1\n"})
-        self.log_until(process, "not running; retrying")
+        self.log_until(process, "status 1; retrying")
         self.stop(process)
         self.store({"app": None})
         process = self.follow("--exec", NEEDS_PROGRAM)

@@ -17,7 +17,7 @@ class SyncTest(SyncCase):
         self.store({"app": "1\n", "a": "file", "b/c": "nested", "empty": "", "gone": "x"})
         self.once("--exec", LOG_APP)
         self.assertEqual(self.files(), {"app": "1\n", "a": "file", "b/c": "nested", "empty": "", "gone": "x", "mine": "kept"})
-        self.assertEqual(stat.S_IMODE((self.dir / "b/c").stat().st_mode), 0o644)
+        self.assertEqual(stat.S_IMODE((self.dir / "b/c").stat().st_mode), 0o600)
         self.assertIn("up to date", self.once("--exec", LOG_APP))
         self.assertEqual(self.runs(), ["1"])
 
@@ -107,7 +107,7 @@ class SyncTest(SyncCase):
 
     def test_a_failing_command_restores_the_files(self):
         self.store({"app": "bad0\n"})
-        self.assertIn("Error: the command exited with status 3: app is bad", self.once("--exec", REJECT_BAD, code=1))
+        self.assertIn("app is bad\nError: the command exited with status 3\n", self.once("--exec", REJECT_BAD, code=1))
         self.assertEqual(self.files(), {})
         hostile = "$(touch pwned); `touch pwned`"
         self.store({"app": "1\n", hostile: hostile})
@@ -147,14 +147,35 @@ class SyncTest(SyncCase):
         self.ctl("config", "abort", self.prefix)
         self.wait_for(lambda: self.files() == {"app": "1\n"}, "the live files")
         self.assertRegex(publish("bad", "--canary-label", "zone=a", "--wait", code=1),
-                         f"proxy-1.*{self.prefix}: the command exited with status 3: app is bad")
+                         f"proxy-1.*{self.prefix}: the command exited with status 3\n")
         process.send_signal(signal.SIGINT)
         self.assertEqual(process.wait(TIMEOUT), 0)
         self.assertEqual(self.ctl("get", report), "")
         self.assertRegex(" ".join(self.runs()), "^1 2 1( bad 1){1,2}$")  # the one retry may precede the abort
 
+    def test_reports_by_default_and_without_the_output_of_the_command(self):
+        def instances():
+            return self.ctl.json("config", "status", self.prefix)["instances"]
+
+        self.ctl("config", "publish", self.prefix, "--set", "app=1")
+        revision = self.ctl.json("get", "none")["header"]["revision"]
+        self.once()
+        silent = self.follow("--no-adoption")
+        self.log_until(silent, "up to date")
+        self.stop(silent)
+        self.assertEqual(self.ctl.json("get", "none")["header"]["revision"], revision)
+
+        process = self.follow("--exec", REJECT_BAD)
+        self.wait_for(instances, "the report")
+        done = self.ctl.run("config", "publish", self.prefix, "--set", "app=bad", "--canary=100", "--wait", code=1)
+        self.assertIn("the command exited with status 3", done.stderr)
+        self.assertNotIn("app is bad", done.stderr + self.ctl("get", "--prefix", "/config-releases/"))
+        self.log_until(process, "app is bad")
+        self.stop(process)
+        self.assertEqual(instances(), [])
+
     def test_refuses_bad_options(self):
-        for options in (["--once", "--id=a"], ["--label=zone"], ["--mode=999"], ["--mode=044"], ["--exec= "],
+        for options in (["--once", "--id=a"], ["--no-adoption", "--label=a=b"], ["--label=zone"], ["--mode=999"], ["--mode=044"], ["--exec= "],
                         ["--exec-timeout=0s"], ["--id=a\nb"]):
             with self.subTest(options):
                 self.assertIn(options[-1].split("=")[0].lstrip("-"),

@@ -64,7 +64,7 @@ class AdoptionReporter::ReportKey final : public LeasedKey {
 
   std::optional<Value> last_value() override {
     const MutexGuard lock(reporter_->mutex_);
-    if (!reporter_->ended_ || !reporter_->may_leave_) return std::nullopt;
+    if (!reporter_->ended_ || !reporter_->may_leave_ || reporter_->standing_ != Standing::kVisible) return std::nullopt;
     return Value{releases::encode(releases::ReportRecord{})};
   }
 

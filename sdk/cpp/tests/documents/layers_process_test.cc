@@ -122,7 +122,7 @@ class ConfigLayers : public LayersTest {
         .or_throw();
   }
   static Rollout roll_out(const ConfigReleases& releases, const std::string& yaml, bool canary = false) {
-    return releases.wait(publish(releases, {{"app.yaml", yaml}}, canary)).or_throw();
+    return releases.wait(publish(releases, {{"app.yaml", yaml}}, canary), {.abort_on_failure = canary}).or_throw();
   }
 
   testing::TestServer server;
@@ -183,6 +183,7 @@ TEST_F(ConfigLayers, AReaderWithDefaultOptionsIsCounted) {
 }
 
 TEST_F(ConfigLayers, AReaderWithoutAnIdEmptiesItsReportBeforeItLeaves) {
+  put("orders/app.yaml", "pool: {own: 1}");
   const std::string instances = internal::releases::Keys("orders/").instances();
   Watch reports = Watch::open(client, {.key = instances, .prefix = true, .prev_kv = true, .puts = false}).or_throw();
   reports.wait_ready().or_throw();
