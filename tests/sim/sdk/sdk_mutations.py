@@ -196,7 +196,10 @@ TABLE = [
           "    if (later && i == 0) seen.live = ConfigValues::of(layer.prefix, *later).values;\n"
           "    if (states[i]) seen.state = state_in(layer, *range++);\n")),
     ]),
-    Mutation("lost_layer_is_empty", "a snapshot omits an inherited layer that a restore has lost", SDK, [
+    Mutation("lost_layer_is_empty", "a snapshot omits an inherited layer that was deleted or lost", SDK, [
         (SRC + "config/last_good_config.cc", "  if (hooks_.allow_empty || has_keys", "  if (layer + 1 < layers_.size() || has_keys"),
+    ]),
+    Mutation("canaries_are_not_added_singly", "two bad canaries keep a good one from running", SDK, [
+        (SRC + "config/canary_search.cc", "if (!candidates[i] || chosen[i] ||", "if (!active[i] || chosen[i] ||"),
     ]),
 ]

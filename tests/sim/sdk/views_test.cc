@@ -7,7 +7,6 @@
 #include "client/calls/drivers.h"
 #include "conclave/config.h"
 #include "conclave/lease.h"
-#include "conclave/nonblocking.h"
 #include "conclave/service_catalog.h"
 #include "sim/sdk/play.h"
 #include "watch/follower.h"
@@ -328,46 +327,21 @@ TEST(Scenario, ACatalogRemembersItsLastLossesAndNoShutdown) {
   });
 }
 
-using Reloader = conclave::ConfigReloader<std::size_t>;
-
-Reloader count_keys(const Client& client) {
-  conclave::ConfigOptions<std::size_t> options{.prefix = "app/", .settle = 500ms};
-  options.bind = [](const conclave::ConfigSet& set) -> conclave::Result<std::size_t> { return set.values().size(); };
-  return Reloader::open(client, options).or_throw();
-}
-
-// A reloader reads the history to tell a deletion from a loss. Two of them could occupy both callback threads.
-TEST(Scenario, ReloadersWhoseKeysAreDeletedJustBeforeAnOutageDelayNoOtherCall) {
+TEST(Scenario, OnlyAReloaderThatAllowsItFollowsTheDeletionOfAllKeys) {
   play([](Simulation& sim, const Client& client) {
+    using Reloader = conclave::ConfigReloader<std::size_t>;
     ASSERT_TRUE(client.put("app/key", "value"));
-    const Reloader first = count_keys(client);
-    const Reloader second = count_keys(client);
-    sim.scheduler.run_for(1s);
-    ASSERT_TRUE(client.del("app/key"));
-    sim.scheduler.run_for(200ms);
-    sim.network.hold_requests(0, true);
-
-    Time completed{};
-    const Time began = sim.scheduler.now();
-    conclave::nonblocking::get(client, "other", {.call = {.timeout = 1s}},
-                               [&](const auto&) { completed = sim.scheduler.now(); });
-    sim.scheduler.run_for(5s);
-    EXPECT_GT(completed, began);
-    EXPECT_LT(completed, began + 1100ms);
-    EXPECT_EQ(first.snapshot()->value, 0U);
-    EXPECT_EQ(second.snapshot()->value, 0U);
-    sim.network.hold_requests(0, false);
-  });
-}
-
-TEST(Scenario, TheDeletionOfAllKeysSettlesOnce) {
-  play([](Simulation& sim, const Client& client) {
-    ASSERT_TRUE(client.put("app/key", "value"));
-    const Reloader reloader = count_keys(client);
+    conclave::ConfigOptions<std::size_t> options{.prefix = "app/", .settle = 500ms};
+    options.bind = [](const conclave::ConfigSet& set) -> conclave::Result<std::size_t> { return set.values().size(); };
+    const Reloader keeping = Reloader::open(client, options).or_throw();
+    options.allow_empty = true;
+    const Reloader following = Reloader::open(client, options).or_throw();
     sim.scheduler.run_for(1s);
     ASSERT_TRUE(client.del("app/key"));
     sim.scheduler.run_for(700ms);
-    EXPECT_EQ(reloader.snapshot()->value, 0U);
+    EXPECT_EQ(following.snapshot()->value, 0U);
+    sim.scheduler.run_for(5s);
+    EXPECT_EQ(keeping.snapshot()->value, 1U);
   });
 }
 

@@ -93,7 +93,8 @@ class ConfigWorkload final : public Workload {
     options.on_rejected = [this](conclave::Revision, const conclave::Error&) {
       sim_.journal.count("settings rejected");
     };
-    if (reader.adopts) options.adoption = {.id = reader.app->name(), .ttl = sim_.dice.pick({2s, 5s})};
+    options.adoption = {.id = sim_.dice.one_in(2) ? reader.app->name() : "", .ttl = sim_.dice.pick({2s, 5s})};
+    if (!reader.adopts) options.adoption.reset();
     return options;
   }
 

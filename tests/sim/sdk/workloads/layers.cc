@@ -1,4 +1,4 @@
-// ConfigReloader with three layers, with and without adoption and a cache file. The operator changes several layers in
+// ConfigReloader with four layers, with and without adoption and a cache file. The operator changes several layers in
 // one transaction, runs canaries, empties a layer, and denies access to one layer or to its release data.
 #include <algorithm>
 #include <array>
@@ -24,7 +24,7 @@ using conclave::internal::Json;
 using releases::Values;
 using Reloader = conclave::ConfigReloader<Values>;
 
-constexpr std::array kLayers{"layers/common/", "layers/zone/", "layers/own/"};
+constexpr std::array kLayers{"layers/common/", "layers/zone/", "layers/team/", "layers/own/"};
 constexpr std::size_t kZone = 1;  // has no releases, and is sometimes emptied
 constexpr const char* kDocument = "app.json";
 constexpr const char* kRejected = "rejected";  // reloaders reject a set that has this key
@@ -181,9 +181,11 @@ class LayersWorkload final : public Workload {
     releases::StateRecord state = state_at(history, layer, history.revision());
     const releases::Keys keys(kLayers[layer]);
     if (layer == kZone) return publish(layer, sim_.dice.one_in(4) ? Values() : next_version(layer), edits);
+    if (state.canary && canaries_stay_) return;
     if (state.live == 0 || sim_.dice.one_in(state.canary ? 6 : 2)) return publish(layer, next_version(layer), edits);
     if (!state.canary) {
-      const Values values = next_version(layer);
+      Values values = next_version(layer);
+      if (canaries_stay_ && sim_.dice.one_in(2)) values[kRejected] = "canary";
       state.last = stamps_;
       state.canary = {stamps_, releases::digest_of(values), state.digest, {.labels = any_group()}};
       edits.push_back({keys.content(stamps_), releases::encode_content(values)});
@@ -209,13 +211,8 @@ class LayersWorkload final : public Workload {
     if (sim_.loading && sim_.dice.one_in(3)) sim_.after(sim_.dice.spread(500us, 20ms), [this] { write(); });
   }
 
-  // Reloaders refuse an empty layer unless they can verify that a client has emptied it. They cannot after a restore,
-  // or if the revision of their cache file is compacted.
-  bool is_unusable(const Values& live) const {
-    const bool may_look_lost =
-        sim_.members->histories().size() > 1 || (sim_.history().compacted > 0 && !directory_.empty());
-    return live.contains(kRejected) || (live.empty() && may_look_lost);
-  }
+  // Reloaders refuse an empty layer once they have seen keys in it.
+  static bool is_unusable(const Values& live) { return live.contains(kRejected) || live.empty(); }
 
   // Opens a reloader, and sometimes replaces it as a restart of the program would.
   Task run(Reader& reader) {
@@ -262,7 +259,8 @@ class LayersWorkload final : public Workload {
       sim_.journal.count(why.code == conclave::Code::kFailedPrecondition ? "lost layer rejected" : "layers rejected");
     };
     reader.id = reader.app->name() + "-" + std::to_string(++openings_) + ".";
-    if (reader.adopts()) options.adoption = {.id = reader.id, .labels = reader.labels, .ttl = sim_.dice.pick({2s, 5s})};
+    options.adoption = {.id = reader.id, .labels = reader.labels, .ttl = sim_.dice.pick({2s, 5s})};
+    if (!reader.adopts()) options.adoption.reset();
     return options;
   }
 
@@ -281,7 +279,7 @@ class LayersWorkload final : public Workload {
       if (revision > history.revision()) continue;
       Seen seen{now->value, revision};
       if (!is_merge(reader, history, seen)) continue;
-      if (const char* lost = lost_layer(reader.current, history, seen)) {
+      if (const char* lost = lost_layer(reader.current, seen)) {
         problem = std::string(" skips the lost layer ") + lost;
         continue;
       }
@@ -327,16 +325,11 @@ class LayersWorkload final : public Workload {
     return merged(parts) == seen.settings;
   }
 
-  // Returns a layer that has become empty although this history has not deleted its keys, or null.
-  static const char* lost_layer(const Seen& before, const History& history, const Seen& now) {
-    const auto is_since = [&](const Change* change) {
-      return change->deleted && change->revision > std::min(before.revision, history.restored_at) &&
-             change->revision <= now.revision;
-    };
+  // Returns a layer that has become empty, or null.
+  static const char* lost_layer(const Seen& before, const Seen& now) {
     for (std::size_t layer = 0; layer < kLayers.size(); ++layer) {
       const std::string key = stamp_key(layer);
-      if (!before.settings.contains(key) || now.settings.contains(key)) continue;
-      if (std::ranges::none_of(history.changes(kLayers[layer] + key), is_since)) return kLayers[layer];
+      if (before.settings.contains(key) && !now.settings.contains(key)) return kLayers[layer];
     }
     return nullptr;
   }
@@ -383,7 +376,8 @@ class LayersWorkload final : public Workload {
   }
 
   Simulation& sim_;
-  std::string directory_;  // of the cache files; empty if this run has none
+  const bool canaries_stay_ = sim_.dice.one_in(4);  // and half of them are bad, so that several meet
+  std::string directory_;                           // of the cache files; empty if this run has none
   std::array<Time, kLayers.size()> begins_{};
   std::deque<Reader> readers_;
   std::int64_t stamps_ = 0;  // also the numbers of the releases
