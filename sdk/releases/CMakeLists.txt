@@ -8,7 +8,7 @@ conclave_sdk_component(releases LIBS conclave_schema
           src/nesting.cc src/offline_check.cc
           src/prefixes.cc src/publish.cc src/settings.cc src/status.cc src/steps.cc src/store.cc src/types.cc
           src/validation.cc src/wait.cc
-          src/exposure.cc src/key_prefixes.cc src/restore.cc src/secrets.cc)
+          src/exposure.cc src/merging.cc src/key_prefixes.cc src/restore.cc src/secrets.cc)
 target_include_directories(conclave_releases PRIVATE ../schema/src)
 set_target_properties(conclave_releases PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 foreach(format toml yaml)

@@ -46,6 +46,28 @@ class Secrets(PrefixTest):
             self.assertEqual([self.opened(name, identity) for name in ("app.yaml.age", "tls/key.pem.age", "token.age")],
                              [f"password: {SECRET}\n", large, SECRET])
 
+    def test_a_secret_that_readers_could_not_lay_over_its_plain_key_is_refused(self):
+        for name, plain, secret, cause in (
+                ("app.yaml", "a: 1\n---\na: 2\n", f"b: {SECRET}", "several documents"),
+                ("list.yaml", "- a\n", f"b: {SECRET}", "expected a mapping"),
+                ("text.yaml", "a: 1\n", SECRET, "one document of names and values"),
+                ("app.ini", "[db]\nhost=a\n", f"[db]\npassword={SECRET}\n", "does not merge")):
+            self.config("publish", "--set", f"{name}={plain}")
+            self.assertIn(cause, self.refused_quietly(1, "--set", f"{name}={secret}", *self.encrypt))
+
+    def test_a_plain_key_that_no_longer_fits_below_its_secret_is_refused(self):
+        self.config("publish", "--set", "app.yaml=a: 1", "--set", "token=Y2hhbmdlbWU=")
+        self.config("publish", "--set", f"app.yaml=b: {SECRET}", "--set", f"token={SECRET}", "--set", f"app.ini=a={SECRET}",
+                    *self.encrypt)
+        self.assertIn("several documents", self.refused_quietly(1, "--set", "app.yaml=a: 1\n---\na: 2"))
+        self.assertIn("does not merge", self.refused_quietly(1, "--set", "app.ini=host=a"))
+
+    def test_a_secret_merges_into_an_env_file_with_a_suffix(self):
+        self.config("publish", self.file(".env.production", "PW=\nURL=pg://app:${PW}@db\n"))
+        self.config("publish", "--set", f".env.production=PW={SECRET}", *self.encrypt)
+        self.config("sync", self.directory / "out", "--once", "--identity", self.identity)
+        self.assertEqual((self.directory / "out/.env.production").read_text(), f"PW={SECRET}\nURL=pg://app:${{PW}}@db\n")
+
     def test_plain_text_is_in_no_output_and_not_in_the_cluster(self):
         secret = ("config", "publish", self.prefix, "--set", f"token={SECRET}", *self.encrypt)
         outputs = [self.ctl.run(*command) for command in (

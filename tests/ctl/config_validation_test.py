@@ -72,6 +72,13 @@ class ValidationTest(PrefixTest):
         self.assertIn(done.returncode, (0, 1), done.stderr)
         return done.returncode == 0
 
+    def test_the_documents_of_a_release_share_one_budget(self):
+        lines = [f"{name}: &{name} [{f'*{before},' * 10}]" for before, name in zip("abcd", "bcde", strict=True)]
+        aliases = "\n".join(["a: &a [1, 1, 1, 1, 1, 1, 1, 1, 1, 1]", *lines])  # 123,456 values
+        self.config("publish", self.file("1.yaml", aliases), self.file("2.yaml", aliases))
+        self.assertIn("3.yaml: the documents together have more than 300000 values",
+                      self.refused(1, "publish", self.file("3.yaml", aliases)))
+
     def test_well_formed_files_are_stored_unchanged(self):
         self.assertEqual(self.warnings("publish", *self.files(WELL_FORMED)), "")
         self.assertEqual(self.live(), WELL_FORMED)

@@ -48,8 +48,8 @@ Status check_file(const Schema& schema, bool typed, const std::string& name, con
   const Format* format = format_of(name);
   if (format == nullptr) return fail(Code::kInvalidArgument, "the format is unknown");
   std::optional<ConfigSet> loaded;
-  if (format->read_as_reloader != nullptr) {
-    if (auto set = format->read_as_reloader(file->second, {}, {})) loaded = std::move(*set);
+  if (format->syntax != nullptr) {
+    if (auto set = config::read_set(*format, file->second, {}, {})) loaded = std::move(*set);
   }
   if (loaded && !typed) return check_coercing(schema, *loaded, hidden);
   config::Warnings ignored;

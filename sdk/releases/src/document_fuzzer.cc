@@ -58,7 +58,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   parse_values(text);
   for (const char* name : {".yaml", ".toml", ".properties", ".env", ".json"}) {
     const internal::releases::Format& format = *internal::releases::format_of(name);
-    const auto bound = format.read_as_reloader(text, {}, {});
+    const auto bound = read_set(format, text, {}, {});
     check_message(bound);
     internal::config::Warnings warnings;
     const auto published = read_documents(format, name, text, warnings);

@@ -108,8 +108,10 @@ Result<Draft> make_draft(const Store& store, const ConfigEdit& edit, DraftOption
     if (auto own = check_nested_keys(store, draft.snapshot, named, draft.values); !own) return fail(own.error());
   }
   const bool is_new = !options.rollback && !is_canary;
-  auto check =
-      check_step(store, draft.snapshot, draft.values, {.new_names = is_new, .syntax = is_new && edit.check_syntax});
+  auto check = check_step(store, draft.snapshot, draft.values,
+                          {.new_names = is_new,
+                           .syntax = is_new && edit.check_syntax,
+                           .secrets = encrypted->problems.empty() ? &encrypted->secrets : nullptr});
   if (!check) return fail(check.error());
   draft.check = std::move(*check);
 

@@ -9,12 +9,7 @@
 
 namespace conclave::inline v1::internal::releases {
 
-struct Format {
-  config::Layout layout = config::Layout::kNested;
-  // Both are null if this program was built without the format.
-  decltype(&config::parse_lenient_json) parse = nullptr;
-  DocumentReader read_as_reloader = nullptr;
-};
+using Format = config::DocumentFormat;  // without its parsers if this program was built without the format
 
 const Format* format_of(std::string_view name);  // null if the extension is unknown
 

@@ -36,7 +36,7 @@ void warn_unless_usable(const std::string& name, const std::string& plain, std::
     if (line != 0) warnings.back().line = static_cast<int>(line);
   };
   const auto tree = load_as_reloader(name, plain);
-  if (!tree) return warn(tree.error().detail.line, "a reloader cannot bind or merge this; does a value need quotes?");
+  if (!tree) return warn(tree.error().detail.line, "a C++ reloader cannot bind this; does a value need quotes?");
   if (const config::Value* missing = find_missing_value(*tree))
     warn(missing->position.line, "a name has no value, so the plain or inherited one stays in effect");
 }

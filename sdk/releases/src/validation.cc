@@ -11,6 +11,7 @@
 #include "document/text.h"
 #include "drift.h"
 #include "formats.h"
+#include "merging.h"
 #include "secrets.h"
 #include "steps.h"
 
@@ -59,6 +60,19 @@ void refuse_emptied_files(EditCheck& check) {
           {.name = change.name,
            .message = "the document is empty, but the live one is not; if that is intended, " + remedy});
     }
+  }
+}
+
+void refuse_unmergeable_secrets(const Values& values, const std::set<std::string>& changed, const Values* secrets,
+                                EditCheck& check) {
+  for (const auto& [stored, value] : values) {
+    const auto plain = is_encrypted(stored, value) ? values.find(name_without_age(stored).value_or("")) : values.end();
+    if (plain == values.end() || !(changed.contains(stored) || changed.contains(plain->first))) continue;
+    const std::string& name = plain->first;
+    if (std::ranges::count(check.problems, name, &ConfigProblem::name) != 0) continue;
+    const bool is_known = secrets != nullptr && secrets->contains(name);
+    if (auto problem = secret_problem(name, plain->second, is_known ? &secrets->at(name) : nullptr))
+      check.problems.push_back(std::move(*problem));
   }
 }
 
@@ -127,6 +141,10 @@ EditCheck check_values(const Values& live, const Values& values, const std::set<
     check.problems.push_back({.message = std::move(*problem)});
     return check;
   }
+  if (auto problem = checks.syntax ? budget_problem(values) : std::nullopt) {
+    check.problems.push_back(std::move(*problem));
+    return check;
+  }
   const auto file_of = [](const std::string& name, const std::string& value) {
     return is_encrypted(name, value) ? std::string(name_without_age(name).value_or("")) : name;
   };
@@ -145,6 +163,7 @@ EditCheck check_values(const Values& live, const Values& values, const std::set<
   }
   if (checks.syntax) {
     refuse_emptied_files(check);
+    refuse_unmergeable_secrets(values, changed, checks.secrets, check);
     warn_of_unloadable_files(check);
   }
   return check;

@@ -11,10 +11,11 @@
 
 namespace conclave::inline v1::internal::releases {
 
-// Limits and the schema are always checked. Content that was released before needs neither of these.
+// Limits and the schema are always checked. Content that was released before needs no other check.
 struct Checks {
   bool new_names = false;
   bool syntax = false;
+  const Values* secrets = nullptr;  // the plain text of new secrets, by the name that they were given under
 };
 
 // Checks the step from the live keys to `values`. The fault of a value that stays the same is at most a warning.

@@ -45,8 +45,6 @@ Result<ConfigSet> read_env(std::string_view text, Revision revision = {}, const 
 
 namespace internal {
 
-using DocumentReader = Result<ConfigSet> (*)(std::string_view, Revision, const DocumentLimits&);
-
 namespace config {
 struct DocumentFormat;
 const DocumentFormat& json_format() noexcept;
