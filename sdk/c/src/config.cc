@@ -82,6 +82,7 @@ conclave::ConfigOptions<Bound> options_from(const conclave_config_options& given
 
 Status read_adoption(const conclave_config_options& given, std::optional<conclave::AdoptionOptions>& adoption) {
   if (given.adoption == 0) {
+    adoption.reset();
     if (view(given.instance_id).empty() && given.labels_count == 0) return {};
     return fail(conclave::Code::kInvalidArgument, "instance_id and labels need adoption = 1");
   }

@@ -46,6 +46,7 @@ void config_adoption(const char* endpoint) {
   options.instance_id = CONCLAVE_STR("orders-3");
   options.labels = labels;
   options.labels_count = 1;
+  options.adoption = 0;
   CHECK(conclave_config_open(client, &options, &config, &error) == CONCLAVE_INVALID_ARGUMENT);
   CHECK(strstr(error.message, "need adoption") != NULL);
   options.adoption = 1;
@@ -54,14 +55,23 @@ void config_adoption(const char* endpoint) {
   CHECK(strstr(error.message, "adoption: ttl") != NULL);
   options.adoption_ttl_s = 60;
 
-  /* A program compiled before these members existed does not opt in. */
-  options.struct_size = offsetof(conclave_config_options, adoption);
-  OK(conclave_config_open(client, &options, &config, &error));
-  CHECK(current_workers(config) == 4 && !is_reporting(client));
+  /* Reporting is the default, also for a program compiled before these members existed. */
+  conclave_config_options plain = CONCLAVE_CONFIG_OPTIONS_INIT;
+  plain.prefix = options.prefix;
+  plain.timeout_ms = LIMIT_MS;
+  const size_t sizes[] = {offsetof(conclave_config_options, adoption), sizeof plain};
+  for (size_t i = 0; i < 2; ++i) {
+    plain.struct_size = sizes[i];
+    OK(conclave_config_open(client, &plain, &config, &error));
+    CHECK(conclave_config_release(config, NULL, NULL) == 1 && conclave_config_instance_id(config, id, sizeof id) != 0);
+    conclave_config_free(config);
+  }
+  plain.adoption = 0;
+  OK(conclave_config_open(client, &plain, &config, &error));
+  CHECK(current_workers(config) == 4);
   CHECK(conclave_config_release(config, NULL, NULL) == 0 && conclave_config_instance_id(config, id, sizeof id) == 0);
   conclave_config_free(config);
 
-  options.struct_size = sizeof options;
   OK(conclave_config_open(client, &options, &config, &error));
   CHECK(current_workers(config) == 8 && is_reporting(client));
   CHECK(conclave_config_release(config, &canary, &drift) == 2 && canary == 1 && drift == 0);

@@ -1,4 +1,4 @@
-// A prefix with a live release loses its last key.
+// The last key of a prefix is deleted.
 #include "scenarios.h"
 
 static void on_emptied(const conclave_config_set* before, const conclave_config_set* now, void* user) {
@@ -14,9 +14,6 @@ static void on_empty_rejected(int64_t revision, const conclave_error* why, void*
 void config_emptied(const char* endpoint) {
   conclave_error error;
   conclave_client* client = client_of(endpoint);
-  OK(conclave_put(client, CONCLAVE_STR("/config-releases/v1/config/emptied/#state"),
-                  CONCLAVE_STR("{\"version\":1,\"live\":1,\"digest\":\"\",\"previous\":0,\"last\":1,\"keep\":1}"), NULL,
-                  NULL, &error));
   for (int old_caller = 0; old_caller <= 1; ++old_caller) {
     told* events = told_new();
     conclave_config* config = NULL;
@@ -26,7 +23,6 @@ void config_emptied(const char* endpoint) {
     options.on_change = on_emptied;
     options.on_rejected = on_empty_rejected;
     options.user = events;
-    options.adoption = 1;
     options.allow_empty = 1;
     if (old_caller) options.struct_size = offsetof(conclave_config_options, allow_empty);
     OK(conclave_put(client, CONCLAVE_STR("config/emptied/workers"), CONCLAVE_STR("4"), NULL, NULL, &error));

@@ -52,13 +52,13 @@ void config_layers(const char* endpoint) {
   CHECK(conclave_config_open(client, &options, &config, &error) == CONCLAVE_INVALID_ARGUMENT);
   options.inherits = inherits;
   OK(conclave_config_open(client, &options, &config, &error));
-  CHECK(has_only_document(config, "db:\n  host: a\n  password: hunter2\n  pool: 2\n"));
+  CHECK(has_only_document(config, "db:\n  host: a\n  pool: 2\n  password: hunter2\n"));
 
   OK(conclave_put(client, shared, CONCLAVE_STR("db: {host: b}"), NULL, NULL, &error));
   told_wait(events, CONCLAVE_OK);
   put_age_file(client, "wrong.age");
   told_wait(events, CONCLAVE_PERMISSION_DENIED);
-  CHECK(has_only_document(config, "db:\n  host: b\n  password: hunter2\n  pool: 2\n"));
+  CHECK(has_only_document(config, "db:\n  host: b\n  pool: 2\n  password: hunter2\n"));
 
   conclave_config_free(config);
   told_free(events);

@@ -186,6 +186,7 @@ void configuration(const char* endpoint) {
   options.on_change = on_config;
   options.on_rejected = on_rejected;
   options.user = &reload;
+  options.adoption = 0;      /* reports would advance the revisions */
   options.timeout_ms = 2000; /* expires, but only after the first read */
   CHECK(conclave_config_open(client, &options, &config, &error) == CONCLAVE_INVALID_ARGUMENT && config == NULL);
   CHECK(strstr(error.message, "workers: at least 1") != NULL);

@@ -69,9 +69,9 @@ def test_documents_merge_and_a_secret_is_laid_over_them(client, open_config, key
     client.put("app/app.yaml.age", key.encrypt(f"db: {{password: {SECRET}}}"))
     config = open_config("app", parse=dict, inherits=iter(["common", "eu/"]), identity_file=key.path, on_change=changes.put)
     assert config.value.keys() == {"app.yaml", "app.toml"}
-    assert config.value["app.yaml"] == f"db:\n  host: b\n  password: {SECRET}\n  pool: 2\nzones:\n  - 3\n"
+    assert config.value["app.yaml"] == f"db:\n  host: b\n  pool: 2\n  password: {SECRET}\nzones:\n  - 3\n"
     assert config.value["app.toml"].strip() == '[db]\nhost = "a"\npool = 2'
-    client.delete("eu/app.yaml")
+    client.put("eu/app.yaml", "{}")
     assert "host: a" in changes.get(timeout=30)["app.yaml"]
 
 
@@ -115,6 +115,8 @@ def test_a_wrong_key_fails_the_start(client, open_config, key, tmp_path):
     with pytest.raises(Error, match="app/token.age: cannot decrypt it"):
         open_config("app/", parse=dict, identity_file=key.path, on_rejected=rejections.append, timeout=2)
     assert [error.code for error in rejections] == [Code.PERMISSION_DENIED]
+    with pytest.raises(Error, match="no identity is given"):
+        open_config("app/", parse=dict, timeout=2)
     with pytest.raises(Error, match="identity_file"):
         open_config("app/", parse=dict, identity_file=tmp_path / "missing.key")
 

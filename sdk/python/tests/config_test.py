@@ -37,6 +37,16 @@ def test_a_prefix_without_a_slash_excludes_its_neighbours(client, adoption):
     assert client.config("app", parse=dict, adoption=adoption).value == {"workers": "1"}
 
 
+def test_deleting_all_keys_keeps_the_values(client):
+    client.put("app/workers", "4")
+    rejections, changes = queue.Queue(), queue.Queue()
+    config = client.config("app/", parse=dict, on_rejected=rejections.put)
+    client.config("app/", parse=dict, on_change=changes.put, allow_empty=True)
+    client.delete("app/workers")
+    assert rejections.get(timeout=30).code == Code.FAILED_PRECONDITION
+    assert (config.value, changes.get(timeout=30)) == ({"workers": "4"}, {})
+
+
 def test_large_and_binary_values(client):
     values = {f"k{i}": bytes([i, 255]) * 300_000 for i in range(3)}
     for name, value in values.items():

@@ -37,25 +37,26 @@ typedef struct conclave_config_options {
   void (*on_change)(const conclave_config_set* before, const conclave_config_set* now, void* user);
   void (*on_rejected)(int64_t revision, const conclave_error* why, void* user);  // once for each revision
   void* user;
-  // Not 0: report which release this instance runs or why it rejected one, and take part in canaries. The members below
-  // need it.
+  // By default 1: report which release this instance runs or why it rejected one, and take part in canaries. 0: write
+  // nothing. The next four members need it.
   int64_t adoption;
   conclave_str instance_id;     // empty: <host>-<pid>-<8 hex digits>
   const conclave_pair* labels;  // `labels_count` of them, copied
   size_t labels_count;
   int64_t adoption_ttl_s;  // how long the report outlives a crash; 1 s to 1 day
-  // Not 0: a cluster that has lost all keys of a layer may replace the values in use or in `cache_file`.
+  // Not 0: a layer whose keys are all deleted or lost may replace the values in use or in `cache_file`.
   int64_t allow_empty;
   // Up to 16 further prefixes, copied. Later ones win, and `prefix` wins over all. Documents of the same name merge,
   // and the set has the merged text. The static library merges no YAML or TOML unless the program also uses
   // conclave/yaml.h or conclave/toml.h.
   const conclave_str* inherits;
   size_t inherits_count;
-  conclave_str identity_file;  // of age-keygen; each key NAME.age is then decrypted and laid over NAME. Empty: none
+  // Of age-keygen; each key NAME.age is then decrypted and laid over NAME. Empty: a set with such a key is rejected.
+  conclave_str identity_file;
 } conclave_config_options;
 #define CONCLAVE_CONFIG_OPTIONS_INIT                                                                                \
   {                                                                                                                 \
-    sizeof(conclave_config_options), -1, NULL, {NULL, 0}, {NULL, 0}, NULL, NULL, NULL, NULL, 0, {NULL, 0}, NULL, 0, \
+    sizeof(conclave_config_options), -1, NULL, {NULL, 0}, {NULL, 0}, NULL, NULL, NULL, NULL, 1, {NULL, 0}, NULL, 0, \
         10, 0, NULL, 0, {                                                                                           \
       NULL, 0                                                                                                       \
     }                                                                                                               \

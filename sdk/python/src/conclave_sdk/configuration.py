@@ -231,19 +231,17 @@ async def config[T](client: Connection, prefix: str, *, parse: Callable[[dict[st
 
     `parse` gets all values below the prefix, by the rest of their keys. An exception rejects them, keeps the last good
     value and is passed to `on_rejected`. Callbacks run on the calling thread until this call returns, and then on
-    the Config's own thread. If the cluster comes back empty, the values stay unless `allow_empty` is set.
+    the Config's own thread. If all keys are deleted or lost, the values stay unless `allow_empty` is set.
 
     With `adoption`, the program reports which release it runs or why it rejected one, and takes part in the canaries
     that select its `id` or `labels`. The report has an exception's type and place. `report_messages` adds its message,
     which the cluster then keeps in the release history, so set it only if no message can quote a secret.
 
     `inherits` names further prefixes. Later ones win, and `prefix` wins over all. Documents of the same name merge, and
-    `parse` gets the merged text. With `identity_file`, each key NAME.age is decrypted and laid over NAME. With either
-    option, `on_rejected` also gets an Error for a set that does not reach `parse`, for example because of a wrong key.
+    `parse` gets the merged text. With `identity_file`, each key NAME.age is decrypted and laid over NAME. `on_rejected`
+    also gets an Error for a set that does not reach `parse`, for example because the identity is wrong or missing.
     With `identity_file`, an exception's message reaches only `on_rejected`, even if `report_messages` is set.
     """
-    if isinstance(prefix, str) and prefix[-1:].isalnum():
-        prefix += "/"  # as publishers do, so that config/orders excludes config/orders-eu
     decrypts = bool(identity_file)
 
     def optional(callback: object, name: str) -> Callable[..., object] | None:
@@ -256,4 +254,4 @@ async def config[T](client: Connection, prefix: str, *, parse: Callable[[dict[st
         "config", prefix=prefix, cache_file=cache_file, adoption=adoption, instance_id=id, labels=labels,
         allow_empty=allow_empty, timeout_ms=milliseconds(timeout), validate=lib.conclave_relay_validate,
         on_change=lib.conclave_relay_changed, inherits=inherits, identity_file=identity_file,
-        on_rejected=lib.conclave_relay_rejected if inherits or identity_file else None))
+        on_rejected=lib.conclave_relay_rejected))
