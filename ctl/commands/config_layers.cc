@@ -106,7 +106,7 @@ void print_merged_layers(Context& context, const Arguments& arguments, const std
   std::vector<conclave::EffectiveValue> values = conclave::effective_values(set);
   if (!identities.empty()) hide_decrypted(values, merge_or_throw(plain));
   values.insert(values.end(), encrypted.begin(), encrypted.end());
-  if (values.empty()) throw Failure(Exit::kError, "no layer has any values");
+  if (values.empty() && set.values().empty()) throw Failure(Exit::kError, "no layer has any values");
   std::ranges::stable_sort(values, {}, &conclave::EffectiveValue::key);
   Json list = Json::array();
   for (const auto& [key, name, value, layer] : values) {

@@ -36,6 +36,11 @@ class CheckTest(PrefixTest):
             self.ctl("config", "publish", prefix, directory)
         self.assertEqual(self.check("app.yaml").stdout, self.config("get", "app.yaml", "--inherits", "config/common/"))
 
+    def test_documents_without_settings_are_valid(self):
+        for directory in self.common, self.orders:
+            (directory / "app.yaml").write_text("# nothing yet\n")
+        self.assertEqual(self.check().stdout, "")
+
     def test_refuses_what_publish_or_a_reloader_would(self):
         for name, text, cause in (("common/b.json", '{\n"a" 1}', "common/b.json: line 2"), ("orders/a ", "", "trailing space"),
                                   ("orders/app.yaml", "- a", "expected a mapping")):
