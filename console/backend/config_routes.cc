@@ -88,7 +88,10 @@ Json canary_json(const std::optional<conclave::CanaryRelease>& canary) {
 
 Json schema_json(const std::optional<conclave::ReleaseSchema>& schema) {
   if (!schema) return {};
-  return {{"document", schema->document}, {"text", schema->text}, {"coerce", schema->coerce}};
+  return {{"document", schema->document},
+          {"text", schema->text},
+          {"coerce", schema->coerce},
+          {"inherits", schema->inherits}};
 }
 
 conclave::ConfigReleases releases_of(const Call& call) {
@@ -254,15 +257,16 @@ Json abort_canary(const Call& call) {
 Json change_schema(const Call& call) {
   const Parameters& given = call.parameters;
   const conclave::ConfigReleases releases = releases_of(call);
-  const nlohmann::json stored = schema_json(releases.schema().or_throw());
+  const auto before = releases.schema().or_throw();
+  const nlohmann::json stored = schema_json(before);
   if (given.has("base") ? given.json("base") != stored : !stored.is_null())
     throw ApiError(HttpStatus::kConflict, "another client changed the schema; nothing was written");
   if (given.flag("remove")) {
     releases.remove_schema().or_throw();
   } else {
-    releases
-        .set_schema({.document = given.text("document"), .text = given.text("text")}, {.force = given.flag("force")})
-        .or_throw();
+    conclave::ReleaseSchema schema{.document = given.text("document"), .text = given.text("text")};
+    if (before) schema.inherits = before->inherits;
+    releases.set_schema(schema, {.force = given.flag("force")}).or_throw();
   }
   return Json::object();
 }

@@ -113,6 +113,19 @@ class Releases(ConsoleTest):
         self.confirm("Remove")
         self.ctl(*too_large)
 
+    def test_saving_a_schema_keeps_its_layers(self):
+        key = "/config-releases/v1/layered/#schema"
+        self.publish("layered/", "app.yaml", "size: 1\n")
+        self.ctl("put", key, json.dumps({"version": 1, "document": "app.yaml", "text": SCHEMA, "inherits": ["common/"]}))
+        self.page.goto("/config/schema?prefix=layered/")
+        self.expect_text("the live keys of common/")
+        self.button("Edit schema").click()
+        self.button("Review and save").click()
+        self.confirm("Save")
+        expect(self.page.get_by_text("This schema converts types")).to_have_count(0)
+        stored = json.loads(self.ctl("get", key, "--print-value-only"))
+        self.assertEqual((stored["typed"], stored["inherits"]), (True, ["common/"]))
+
     def test_schema_of_an_earlier_version_is_marked(self):
         self.ctl("put", "/config-releases/v1/old/#schema", json.dumps({"version": 1, "document": "app.yaml", "text": SCHEMA}))
         self.publish("old/", "app.yaml", "size: 1\n")

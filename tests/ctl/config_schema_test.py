@@ -73,6 +73,8 @@ class SchemaTest(PrefixTest):
         self.prefix = "config/shipping/"
         self.set_schema({"required": ["db"]}, "--document", "app.yaml", "--inherits", "config/base/", "--inherits", "config/eu/")
         self.assertEqual(self.ctl("get", key, "--print-value-only").rstrip(), record)
+        self.assertEqual(json.loads(self.config("schema get", "-w", "json"))["inherits"], ["config/base/", "config/eu/"])
+        self.assertIn("over config/base/, config/eu/", self.config("status"))
         self.ctl("put", "config/eu/app.yaml", "db: a")
         self.config("publish", self.file("app.yaml", "a: 1"))
 

@@ -218,7 +218,8 @@ Release release_from(const ReleaseRecord& record, const StateRecord& state) {
 std::optional<ReleaseSchema> schema_of(const Snapshot& snapshot) {
   const auto& stored = snapshot.schema;
   if (!stored) return std::nullopt;
-  return ReleaseSchema{.document = stored->document, .text = stored->text, .coerce = !stored->typed};
+  return ReleaseSchema{
+      .document = stored->document, .text = stored->text, .coerce = !stored->typed, .inherits = stored->inherits};
 }
 
 }  // namespace conclave::inline v1::internal::releases

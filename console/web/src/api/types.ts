@@ -202,6 +202,7 @@ export interface ConfigSchema {
   document: string; // empty: all values as one object
   text: string;
   coerce: boolean; // stored by 0.2.0
+  inherits: string[]; // the lower layers that are merged before the check
 }
 
 export interface ConfigStatus {

@@ -45,6 +45,11 @@ export function Schema({ status }: { status: ConfigStatus }) {
           </p>
         </Notice>
       )}
+      {!!schema?.inherits.length && (
+        <Notice tone="info" title="This schema describes merged layers">
+          <p>Releases are checked over the live keys of {schema.inherits.map((layer) => visible(layer)).join(", ")}.</p>
+        </Notice>
+      )}
       {schema ? (
         <Card
           title={schema.document ? `Schema of ${visible(schema.document)}` : "Schema"}

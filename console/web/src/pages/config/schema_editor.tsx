@@ -22,7 +22,7 @@ interface SchemaEditorProps {
   onDraft: (draft: SchemaDraft | undefined) => void;
 }
 
-function SchemaDiff({ before, after }: Record<"before" | "after", Omit<ConfigSchema, "coerce"> | null>) {
+function SchemaDiff({ before, after }: Record<"before" | "after", Pick<ConfigSchema, "document" | "text"> | null>) {
   return (
     <Card title={after ? `Schema of ${visible(after.document) || "all values"}` : "Removed"}>
       <Diff before={before?.text ?? ""} after={after?.text ?? ""} />
