@@ -109,6 +109,7 @@ class LayersWorkload final : public Workload {
     Reader& reader = readers_.emplace_back(Reader{.app = &app, .reloader = app.keep<std::optional<Reloader>>().get()});
     if (!sim_.dice.one_in(3)) reader.labels = any_group();
     if (!directory_.empty() && !sim_.dice.one_in(4)) reader.cache_file = directory_ + "/" + app.name();
+    reader.allows_empty = sim_.dice.one_in(3);
     if (reader.adopts()) app.leases_needed += kLayers.size();
     app.spawn(run(reader));
   }
@@ -143,6 +144,7 @@ class LayersWorkload final : public Workload {
     std::optional<Reloader>* reloader = nullptr;  // the application owns it
     releases::Labels labels = {};
     std::string cache_file = {};
+    bool allows_empty = false;
     std::string id = {};
     std::shared_ptr<const Reloader::Snapshot> last = nullptr;
     Seen current = {};                 // before the first snapshot, the content of the cache file
@@ -245,6 +247,7 @@ class LayersWorkload final : public Workload {
     conclave::ConfigOptions<Values> options{.prefix = kLayers.back(),
                                             .cache_file = reader.cache_file,
                                             .settle = sim_.dice.pick({0ms, 0ms, 100ms}),
+                                            .allow_empty = reader.allows_empty,
                                             .inherits = {kLayers.begin(), kLayers.end() - 1}};
     options.call.timeout = sim_.dice.pick({5ms, 1000ms});
     options.bind = [](const conclave::ConfigSet& set) -> conclave::Result<Values> {
@@ -279,7 +282,7 @@ class LayersWorkload final : public Workload {
       if (revision > history.revision()) continue;
       Seen seen{now->value, revision};
       if (!is_merge(reader, history, seen)) continue;
-      if (const char* lost = lost_layer(reader.current, seen)) {
+      if (const char* lost = lost_layer(reader.current, seen); lost != nullptr && !reader.allows_empty) {
         problem = std::string(" skips the lost layer ") + lost;
         continue;
       }
