@@ -143,7 +143,8 @@ def follower():
                 return int(worker.stdout.readline())
 
             assert lowest() == 1
-            eventually(lambda: sum(map(watcher_count, cluster)) >= 12, 10, "all reloaders watch")
+            # Each watches its keys, the release state and its report.
+            eventually(lambda: sum(map(watcher_count, cluster)) >= 12 * 3, 10, "all reloaders watch")
             stuck = max(cluster.followers(), key=watcher_count)
             assert watcher_count(stuck) > 0
             lease = call(stuck, "lease/grant", TTL=600)["ID"]
