@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "adoption.h"
+#include "conclave/watch.h"
 #include "document/text.h"
 #include "restore.h"
 #include "runtime/retry.h"
@@ -18,6 +19,7 @@ namespace {
 constexpr std::chrono::milliseconds kPollPauseMin{25};
 constexpr std::chrono::milliseconds kPollPauseMax{500};
 constexpr std::chrono::milliseconds kFirstInstanceGrace{2000};  // for instances that are just starting
+constexpr std::chrono::milliseconds kRemovalsTimeout{5000};
 
 // Remembers the instances that should run a release, so that one that crashes on it does not drop out of the count.
 class RolloutTracker {
@@ -30,13 +32,35 @@ class RolloutTracker {
       instance.reason = instance.state == AdoptionState::kApplied ? "stopped reporting after it applied the release"
                                                                   : "stopped reporting before it applied the release";
       instance.state = AdoptionState::kGone;
+      missing_.insert(id);
     }
     for (const KeyValue& report : reports) {
+      missing_.erase(report.key);
       InstanceAdoption instance = adoption_of(report, snapshot);
       if (instance.target == number_) {
         instances_.insert_or_assign(report.key, std::move(instance));
       } else {
         instances_.erase(report.key);
+      }
+    }
+  }
+
+  // Forgets the missing instances that emptied their report before they left, as short jobs do. They all still reported
+  // at `since`. If the history cannot be read, they stay gone.
+  void forget_closed(const Store& store, Revision since) {
+    std::set<std::string> missing = std::exchange(missing_, {});
+    if (missing.empty()) return;
+    const std::string prefix = store.keys().instances();
+    auto removals = Watch::open(
+        store.client(),
+        {.key = prefix, .prefix = true, .from = Revision{number(since) + 1}, .prev_kv = true, .puts = false});
+    while (removals && !missing.empty()) {
+      const auto batch = removals->next({.timeout = kRemovalsTimeout, .stop = store.call().stop});
+      if (!batch || batch->gap) return;
+      for (const Event& event : batch->events) {
+        const std::string id = event.kv.key.substr(prefix.size());
+        if (missing.erase(id) != 0 && event.previous && decode_report(event.previous->value) == ReportRecord{})
+          instances_.erase(id);
       }
     }
   }
@@ -54,6 +78,7 @@ class RolloutTracker {
  private:
   const std::int64_t number_;
   std::map<std::string, InstanceAdoption> instances_;
+  std::set<std::string> missing_;  // since the last forget_closed()
 };
 
 std::string rollout_summary(const AdoptionCounts& counts, std::int64_t number, bool canary) {
@@ -139,6 +164,7 @@ Result<Rollout> ConfigReleases::wait(const Released& released, const RolloutOpti
   RolloutTracker tracker(number);
   bool seeded = released.revision == Revision{};
   std::vector<KeyValue> earlier;
+  Revision polled_at = released.revision;
   std::optional<AdoptionCounts> reported;
 
   // Returns nothing while the rollout is still open.
@@ -161,6 +187,7 @@ Result<Rollout> ConfigReleases::wait(const Released& released, const RolloutOpti
       seeded = true;
     }
     tracker.update(snapshot->reports, *snapshot);
+    tracker.forget_closed(store, std::exchange(polled_at, snapshot->revision));
     Rollout rollout = tracker.rollout();
     if (std::exchange(reported, rollout.counts) != rollout.counts && options.on_progress)
       options.on_progress(rollout.counts);
