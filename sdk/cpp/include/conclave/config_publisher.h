@@ -52,8 +52,7 @@ class [[nodiscard]] ConfigPublisher {
   // has the numbers), or it is empty and deletes nothing. kMayHaveHappened: it was sent and never answered; read()
   // tells.
   //
-  // If the prefix ends in a letter or digit ("config/orders"), only keys below "config/orders/" are ever deleted. A
-  // call that would delete another one, such as "config/orders-eu/workers", fails with kInvalidArgument.
+  // A prefix that ends in a letter or digit gets a final "/", and a name must then not begin with one.
   Result<Published> publish(const ConfigMap& values, PublishOptions options = {}) const;
 
   // Publishes the set as it was at `revision`, keys that came later deleted (`remove_others` is implied). kNotFound:
