@@ -1,7 +1,6 @@
 #include "composer.h"
 
 #include <algorithm>
-#include <format>
 #include <map>
 #include <optional>
 #include <vector>
@@ -25,12 +24,14 @@ std::string short_tag(const std::string& tag) {
 
 // The tag in a form that needs no %TAG directive.
 std::string written_tag(std::string_view tag) {
+  constexpr std::string_view kHexDigits = "0123456789ABCDEF";
   const bool standard = tag.starts_with(kStandardTags);
   const bool local = tag.starts_with('!');
   std::string text = standard ? "!!" : local ? "!" : "!<";
   for (const char c : tag.substr(standard ? kStandardTags.size() : local ? 1 : 0)) {
     const bool literal = is_alphanumeric(c) || std::string_view("-;/?:@&=+$_.~*'()").contains(c);
-    text += literal ? std::string(1, c) : std::format("%{:02X}", static_cast<unsigned char>(c));
+    const auto byte = static_cast<unsigned char>(c);
+    text += literal ? std::string(1, c) : std::string{'%', kHexDigits[byte >> 4U], kHexDigits[byte & 15U]};
   }
   return standard || local ? text : text + '>';
 }
