@@ -86,12 +86,10 @@ ConfigReloader<Settings> open_settings(const Client& client) {
 TEST(StderrLog, ReportsAKeyThatNoFieldReadsUnlessItIsTurnedOff) {
   const testing::TestServer server;
   const auto load = [](const Client& client) { (void)open_settings(client); };
-  for (const char* text : {"wokers: 8", "{\n  // tuned\n  \"workers\": 8\n}"}) {
-    (void)server.client().put("c/app", text).or_throw();
-    const std::string written = stderr_of(server.options(), load);
-    EXPECT_TRUE(written.starts_with("conclave: warning: ")) << written;
-    EXPECT_NE(written.find("has keys that no field reads"), std::string::npos) << written;
-  }
+  (void)server.client().put("c/app", "wokers: 8").or_throw();
+  const std::string written = stderr_of(server.options(), load);
+  EXPECT_TRUE(written.starts_with("conclave: warning: ")) << written;
+  EXPECT_NE(written.find("has keys that no field reads"), std::string::npos) << written;
   EXPECT_EQ(stderr_of({.endpoints = {server.endpoint()}, .quiet = true}, load), "");
   EXPECT_EQ(stderr_of({.endpoints = {server.endpoint()}, .log = [](const LogLine&) {}}, load), "");
 }

@@ -58,9 +58,12 @@ bool LastGoodConfig::has_keys(std::size_t layer, const releases::Values& values)
 bool LastGoodConfig::had_keys(const ConfigView& view, std::size_t layer,
                               const std::optional<ConfigOffer>& running) const {
   const auto& state = view.layers[layer].state;
-  const bool only_canaries = state && state->live == 0 && state->last != 0;  // so an abort returns to no keys
-  if (running && !(only_canaries && running->parts[layer].release.canary))
-    return has_keys(layer, **running->parts[layer].values);
+  const bool none_is_live = state && state->live == 0 && state->last != 0;  // so an abort returns to no keys
+  if (running) {
+    const ConfigOffer::Part& part = running->parts[layer];
+    if (!none_is_live || part.reported_number() == 0) return has_keys(layer, **part.values);
+    if (!part.release.canary) return false;
+  }
   if (offer_) return has_keys(layer, **offer_->parts[layer].values);
   // The file counts even if it lacks a layer that the program has gained.
   const auto cached = read_config(hooks_.cache_file, hooks_.prefix);

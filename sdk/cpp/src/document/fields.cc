@@ -228,6 +228,11 @@ Status read_fields(const Setting& at, const std::vector<FieldSpec>& fields,
       continue;
     }
     if (auto fits = config::check_parents(at, fields, field.name); !fits) return fits;
+    if (at.is_root && !at.content().document && field.name.starts_with('/') &&
+        config::is_present(config::part_of(at, field.name.substr(1)), field.shape)) {
+      return config::setting_error({}, part.path,
+                                   "the slash belongs to the prefix; name the field " + field.name.substr(1));
+    }
     if (field.required) {
       return config::setting_error(at.is_root ? config::Position() : at.position(), part.path,
                                    "missing" + config::unknown_names(at, fields));

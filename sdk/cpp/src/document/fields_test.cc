@@ -59,6 +59,12 @@ TEST(Fields, APartOfAListInQuotesMayHoldAnything) {
   EXPECT_FALSE(internal::parse_list("\"open"));
 }
 
+TEST(Fields, ALeadingSlashDoesNotSilentlyGiveTheDefault) {
+  const auto read = Fields<Settings>{}.optional("/workers", &Settings::workers)(ConfigSet({{"workers", "8"}}, {}));
+  ASSERT_FALSE(read);
+  EXPECT_EQ(read.error().message, "/workers: the slash belongs to the prefix; name the field workers");
+}
+
 TEST(Fields, LeaveDefaultsAlone) {
   const auto read = bind({{"workers", "8"}, {"banks", ""}});
   ASSERT_TRUE(read);

@@ -198,6 +198,22 @@ TEST_F(ConfigLayers, AReaderWithoutAnIdEmptiesItsReportBeforeItLeaves) {
   EXPECT_TRUE(last_report("named").accepts_canary);
 }
 
+TEST_F(ConfigLayers, AShortJobDoesNotFailAWaitButANamedInstanceIsMissed) {
+  (void)publish(orders, {{"app.yaml", "pool: {own: 1}"}});
+  const Reloader service = start_reporting(options());
+  for (const std::string id : {"", "named"}) {
+    auto config = options();
+    config.adoption = {.id = id};
+    Client job = server.client();
+    const Reloader reloader = Reloader::open(job, config).or_throw();
+    const Released released = publish(orders, {{"app.yaml", "password: x" + id}});
+    job.close({.timeout = 30s}).or_throw();
+    EXPECT_EQ(
+        orders.wait(released).or_throw().counts,
+        (id.empty() ? AdoptionCounts{.total = 1, .applied = 1} : AdoptionCounts{.total = 2, .applied = 1, .gone = 1}));
+  }
+}
+
 TEST_F(ConfigLayers, APrefixThatCannotHaveReleasesStillReportsToItsLayers) {
   (void)publish(common, {{"app.yaml", "pool: {shared: 1}"}});
   put("a#b/app.yaml", "pool: {own: 2}");
@@ -233,6 +249,16 @@ TEST_F(ConfigLayers, NeitherALostNorADeletedLayerIsSkipped) {
   (void)client.del("orders/app.yaml").or_throw();
   EXPECT_TRUE(rejections.gets("orders/: the prefix no longer has any keys"));
   EXPECT_EQ(reloader.snapshot()->value, (Settings{4, 3}));
+}
+
+TEST_F(ConfigLayers, AnInstanceThatAcceptedALayersAbortedFirstReleaseGivesItUp) {
+  put("orders/app.yaml", "pool: {own: 2}");
+  const Reloader tolerant = start(options());
+  const Reloader strict = start(options("orders/", 5));
+  const Released released = publish(common, {{"app.yaml", "pool: {shared: 9}"}});
+  EXPECT_TRUE(reaches(tolerant, {9, 2}));
+  EXPECT_TRUE(common.wait(released).or_throw().aborted);
+  EXPECT_TRUE(reaches(tolerant, {0, 2}));
 }
 
 TEST_F(ConfigLayers, TheKeysOfAnInnerLayerDoNotHideALoss) {

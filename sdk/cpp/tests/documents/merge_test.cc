@@ -138,6 +138,16 @@ TEST(MergeLayers, WhatCannotBeMergedIsRefusedWithItsCause) {
   EXPECT_THAT(error_of(merged({{"a.yaml", "a: {{ b }}"}}, {{"a.yaml", "c: 1"}})), HasSubstr("key is not a scalar"));
 }
 
+TEST(MergeLayers, ATagNeedsNoDirectiveAfterwards) {
+  EXPECT_EQ(merged_text("a.yaml", "%TAG !e! tag:example.com,2027:\n---\na: !e!x 1\nb: !c%20d 2", "c: 3"),
+            "a: !<tag:example.com%2C2027:x> 1\nb: !c%20d 2\nc: 3\n");
+}
+
+TEST(MergeLayers, ACommentOfJsonIsNoPartOfAYamlName) {
+  EXPECT_THAT(error_of(merged({{"a.yaml", "a: 1"}}, {{"a.yaml", "{\n  // tuned\n  \"a\": 8\n}"}})),
+              StartsWith("orders/a.yaml: line 3"));
+}
+
 TEST(MergeLayers, OneBudgetCoversAllDocuments) {
   std::string aliases = "a: &a [1, 1, 1, 1, 1, 1, 1, 1, 1, 1]\n";  // 123,456 values in all
   for (const char name : {'b', 'c', 'd', 'e'}) {
@@ -204,7 +214,7 @@ TEST(MergeLayers, ASecretLiesOverItsPlainKeyAndBelowTheNextLayer) {
   const ConfigMap upper = {{"a.yaml", "z: 3"}, {"t.AGE", encrypted("secret")}};
   EXPECT_EQ(values_of(merged(lower, upper, testing::identities())),
             (Values{{"a.yaml", "x: 1\ny: 2\nz: 3\n"}, {"t", "secret"}}));
-  EXPECT_EQ(values_of(merged({}, upper)), upper);
+  EXPECT_THAT(error_of(merged({}, upper)), StartsWith("orders/t.AGE: cannot decrypt it: no identity is given"));
 }
 
 TEST(MergeLayers, OnlyANumberOrADurationMayStandInPlaceOfAnAgeFile) {
