@@ -12,6 +12,7 @@
 namespace {
 
 using namespace conclave;
+using internal::releases::read_documents;
 
 void require(bool condition) {
   if (!condition) std::abort();

@@ -90,6 +90,7 @@ class EnvParser {
       } else if (file_->statement.line == 0) {
         file_->statement = start;
       }
+      file_->has_conditions |= name == "if" || name.starts_with('[');
       statement_end_ = offset();
       return {};
     }

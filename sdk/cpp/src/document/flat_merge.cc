@@ -1,7 +1,6 @@
 #include "document/flat_merge.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <map>
 #include <set>
 #include <string_view>
@@ -14,22 +13,23 @@ namespace {
 
 using Entry = FlatFile::Entry;
 
-// A part of the merged file: an entry, or the text between two entries.
-struct Piece {
-  std::string text = {};
-  std::string_view name = {};
-  bool is_upper = false;
-};
-
 // The empty line ends a value whose last line has a continuation.
-std::string whole_lines(std::string text) {
-  if (text.empty()) return text;
-  if (std::string_view(text).substr(0, text.find_last_not_of("\r\n") + 1).ends_with('\\')) return text + "\n\n";
-  return text.ends_with('\n') ? text : text + '\n';
+void end_line(std::string& text) {
+  if (!text.empty() && !text.ends_with('\n')) text += '\n';
+  if (text.ends_with("\\\n") || text.ends_with("\\\r\n")) text += '\n';
 }
 
-std::string text_between(const FlatFile& file, std::size_t begin, std::size_t end) {
-  return file.text.substr(begin, end - begin);
+std::string whole_lines(std::string text) {
+  end_line(text);
+  return text;
+}
+
+std::string_view text_between(const FlatFile& file, std::size_t begin, std::size_t end) {
+  return std::string_view(file.text).substr(begin, end - begin);
+}
+
+std::size_t next_line(const FlatFile& file, const Entry& entry) {
+  return std::min(entry.end + (file.text.compare(entry.end, 2, "\r\n") == 0 ? 2 : 1), file.text.size());
 }
 
 // The names in $NAME and ${NAME}.
@@ -43,53 +43,96 @@ std::vector<std::string_view> variables_in(std::string_view text) {
   return names;
 }
 
-// The text of `lower` before `end`, with the entries of `upper`.
-std::vector<Piece> replace_entries(const FlatFile& lower, std::size_t end, const FlatFile& upper, bool expands) {
-  struct Override {
-    std::vector<const Entry*> entries;
-    const Entry* place = nullptr;  // in `lower`
-    bool extends = false;          // as OPTS="$OPTS -v" does
-  };
-  std::map<std::string_view, Override> overrides;
-  for (const Entry& entry : upper.entries) {
-    Override& own = overrides[list_name(entry.name)];
-    if (expands && own.entries.empty())
-      own.extends = std::ranges::count(variables_in(text_between(upper, entry.begin, entry.end)), entry.name) != 0;
-    own.entries.push_back(&entry);
+ListNames lists_of(const FlatFile& lower, const FlatFile& upper) {
+  ListNames lists;
+  for (const FlatFile* file : {&lower, &upper}) {
+    for (const Entry& entry : file->entries) lists.add(entry.name);
   }
+  return lists;
+}
+
+// What a merge knows of one name. Offsets are those of the lower file.
+struct Setting {
+  const Entry* first = nullptr;  // in the lower file
+  bool overridden = false;
+  bool extended = false;  // the upper file uses the lower value, as OPTS="$OPTS -v" does
+  bool needed = false;    // the upper file uses its own value
+  std::size_t first_use = std::string::npos;
+  std::size_t defined_at = 0;    // from here on, it has its latest value
+  std::size_t last_read_at = 0;  // by the upper file
+
+  bool replaced() const { return overridden && !extended; }
+};
+
+// Inserts the entries of `upper` before the offset `end`. No line of `lower` moves.
+Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, const FlatFile& upper, bool expands) {
+  const ListNames lists = lists_of(lower, upper);
+  std::map<std::string_view, Setting> settings;
+  const auto setting_of = [&](const Entry& entry) -> Setting& { return settings[lists.whole(entry.name)]; };
+  const auto uses = [&](const FlatFile& file, const Entry& entry) {
+    return variables_in(expands ? text_between(file, entry.begin, entry.end) : "");
+  };
+  for (const Entry& entry : upper.entries) {
+    for (const std::string_view name : uses(upper, entry)) {
+      Setting& used = settings[name];
+      (used.overridden ? used.needed : used.extended) = true;
+    }
+    setting_of(entry).overridden = true;
+  }
+  std::multimap<std::size_t, const Entry*> insertions;
   for (const Entry& entry : lower.entries) {
-    const auto found = overrides.find(list_name(entry.name));
-    if (found != overrides.end() && (found->second.place == nullptr || found->second.extends))
-      found->second.place = &entry;
+    Setting& own = setting_of(entry);
+    if (own.first == nullptr) own.first = &entry;
+    if (own.replaced()) continue;
+    own.defined_at = next_line(lower, entry);
+    for (const std::string_view name : uses(lower, entry))
+      settings[name].first_use = std::min(settings[name].first_use, entry.begin);
+  }
+  // A shell may skip any line, so only the end of the file is certain to take effect.
+  const std::size_t start = lower.has_conditions || lower.entries.empty() ? end : lower.entries.front().begin;
+  for (const Entry& entry : upper.entries) {
+    Setting& own = setting_of(entry);
+    const bool extends = own.extended && own.first != nullptr;
+    const std::size_t place = extends ? 0 : own.first != nullptr ? own.first->begin : own.needed ? 0 : end;
+    std::size_t at =
+        std::max({std::min({place, own.first_use, end}), std::min(start, end), own.defined_at, own.last_read_at});
+    const auto used = uses(upper, entry);
+    for (const std::string_view name : used) at = std::max(at, settings[name].defined_at);
+    if (!extends && at > own.first_use) {
+      return error_at({.origin = upper.statement.origin},
+                      printable(entry.name) + " cannot be set before its use in line " +
+                          std::to_string(PositionFinder(lower.text).at(own.first_use).line) + " of the lower file, " +
+                          (lower.has_conditions ? "which has conditions" : "because it needs a later variable"));
+    }
+    own.defined_at = at;
+    for (const std::string_view name : used) settings[name].last_read_at = std::max(settings[name].last_read_at, at);
+    insertions.emplace(at, &entry);
   }
 
-  std::vector<Piece> pieces;
-  const auto add_upper = [&](const Entry& entry, const std::string& keyword) {
-    const std::size_t begin = keyword.empty() ? entry.begin : entry.name_begin;
-    pieces.push_back({whole_lines(keyword + text_between(upper, begin, entry.end)), entry.name, true});
-  };
-  std::size_t at = 0;
-  for (const Entry& entry : lower.entries) {
-    if (entry.begin >= end) break;
-    pieces.push_back({text_between(lower, at, entry.begin)});
-    at = std::min(entry.end + (lower.text.compare(entry.end, 2, "\r\n") == 0 ? 2 : 1), lower.text.size());
-    const auto found = overrides.find(list_name(entry.name));
-    const Override* const own = found != overrides.end() ? &found->second : nullptr;
-    if (own == nullptr || own->extends)
-      pieces.push_back({whole_lines(text_between(lower, entry.begin, at)), entry.name});
-    if (own == nullptr) continue;
-    const std::string keyword = text_between(lower, entry.begin, entry.name_begin);
-    if (&entry == own->place) {
-      for (const Entry* replacement : own->entries) add_upper(*replacement, keyword);
-    } else if (expands && !own->extends && entry.name == own->entries.back()->name) {
-      add_upper(*own->entries.back(), keyword);  // each branch of a shell's `if` may assign it
+  std::string text;
+  std::size_t copied = 0;
+  auto next = insertions.begin();
+  const auto copy_until = [&](std::size_t offset) {
+    for (; next != insertions.end() && next->first <= offset; ++next) {
+      if (next->first > copied) text += text_between(lower, copied, next->first);
+      copied = std::max(copied, next->first);
+      const Entry& entry = *next->second;
+      const Entry* const first = setting_of(entry).first;
+      const Entry& keyword = first != nullptr && first->begin != first->name_begin ? *first : entry;
+      if (copied == lower.text.size()) end_line(text);
+      text += text_between(&keyword == first ? lower : upper, keyword.begin, keyword.name_begin);
+      text += text_between(upper, entry.name_begin, entry.end);
+      end_line(text);
     }
+    text += text_between(lower, copied, offset);
+  };
+  for (const Entry& entry : lower.entries) {
+    if (lower.has_conditions || !setting_of(entry).replaced()) continue;
+    copy_until(entry.begin);
+    copied = next_line(lower, entry);
   }
-  pieces.push_back({whole_lines(text_between(lower, at, std::min(end, lower.text.size())))});
-  for (const Entry& entry : upper.entries) {
-    if (overrides.at(list_name(entry.name)).place == nullptr) add_upper(entry, "");
-  }
-  return pieces;
+  copy_until(lower.text.size());
+  return text;
 }
 
 // Whether the first section applies only to some profile.
@@ -106,51 +149,23 @@ Result<std::string> merge_env(const FlatFile& lower, const FlatFile& upper) {
   if (lower.entries.empty()) return whole_lines(lower.text) + upper.text;
   if (upper.statement.line != 0)
     return error_at(upper.statement, "only NAME=value lines can be merged into another file");
-  const std::vector<Piece> pieces = replace_entries(lower, lower.text.size(), upper, true);
-  std::map<std::string_view, std::size_t> definitions;
-  for (std::size_t i = 0; i < pieces.size(); ++i) definitions.emplace(pieces[i].name, i);
-
-  // A depth-first walk writes each definition before the line that needs it.
-  enum class State : std::uint8_t { kNew, kVisited, kWritten };
-  std::vector<State> states(pieces.size());
-  std::string text;
-  for (std::size_t next = 0; next < pieces.size(); ++next) {
-    for (std::vector<std::size_t> path{next}; !path.empty();) {
-      const std::size_t i = path.back();
-      if (states[i] != State::kNew) {
-        if (std::exchange(states[i], State::kWritten) == State::kVisited) text += pieces[i].text;
-        path.pop_back();
-        continue;
-      }
-      states[i] = State::kVisited;
-      if (pieces[i].name.empty()) continue;
-      for (const std::string_view name : variables_in(pieces[i].text)) {
-        const auto found = definitions.find(name);
-        if (found == definitions.end() || states[found->second] != State::kNew) continue;
-        const Piece& definition = pieces[found->second];
-        if (pieces[i].is_upper || definition.is_upper || (i != next && found->second < i))
-          path.push_back(found->second);
-      }
-    }
-  }
-  return text;
+  return replace_entries(lower, lower.text.size(), upper, true);
 }
 
 Result<std::string> merge_properties(const FlatFile& lower, const FlatFile& upper) {
   if (upper.entries.empty()) return lower.text;
+  const ListNames lists = lists_of(lower, upper);
   std::set<std::string_view> names;
-  for (const Entry& entry : upper.entries) names.insert(list_name(entry.name));
+  for (const Entry& entry : upper.entries) names.insert(lists.whole(entry.name));
   const auto competes = [&](const Entry& entry) {
-    return entry.begin > lower.separator && names.contains(list_name(entry.name));
+    return entry.begin > lower.separator && names.contains(lists.whole(entry.name));
   };
   if (upper.separator != std::string::npos || is_conditional(lower) || is_conditional(upper) ||
       std::ranges::any_of(lower.entries, competes)) {
     // Spring ignores a separator that has a comment next to it.
     return whole_lines(lower.text) + "\n#---\n" + whole_lines(upper.text.substr(upper.entries.front().begin));
   }
-  std::string text;
-  for (const Piece& piece : replace_entries(lower, lower.separator, upper, false)) text += piece.text;
-  return text + lower.text.substr(std::min(lower.separator, lower.text.size()));
+  return replace_entries(lower, std::min(lower.separator, lower.text.size()), upper, false);
 }
 
 }  // namespace conclave::inline v1::internal::config

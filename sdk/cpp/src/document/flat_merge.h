@@ -23,13 +23,14 @@ struct FlatFile {
   std::vector<Entry> entries = {};
   std::size_t separator = std::string::npos;  // the first "#---" of a .properties file
   Position statement = {};                    // the first line of a .env file that assigns no value; line 0 if none
+  bool has_conditions = false;                // of a shell
 };
 
 Result<FlatFile> divide_env(std::string text);
 Result<FlatFile> divide_properties(std::string text);
 
-// An entry of `upper` takes the place of the one with its name, and new ones follow. In addition, a variable of `upper`
-// moves above the lines that use it, and so do the variables that it uses.
+// An entry of `upper` takes the place of the first one with its name, and new ones follow. It moves above the lines
+// that use it, and below the variables that it uses; if it cannot do both, the merge fails.
 Result<std::string> merge_env(const FlatFile& lower, const FlatFile& upper);
 
 // The same within the first section. If a profile could then override `upper`, it becomes a last section instead.

@@ -36,6 +36,15 @@ Result<FlatFile> divide_source(const DocumentFormat& format, const Source& sourc
   auto file = text ? divide(format, std::move(*text)) : fail(text.error());
   if (!file) return from_origin(&source.origin, std::move(file.error()));
   file->statement.origin = &source.origin;
+  // An 8-bit comment must not decide in which encoding the values of the other files are read.
+  if (is_eight_bit_text(source.text) && file->statement.line == 0) {
+    std::string plain = file->text;
+    std::ranges::replace_if(
+        plain, [](unsigned char c) { return c >= 0x80; }, '?');
+    for (const FlatFile::Entry& entry : file->entries)
+      plain.replace(entry.begin, entry.end - entry.begin, file->text, entry.begin, entry.end - entry.begin);
+    file->text = std::move(plain);
+  }
   return file;
 }
 
@@ -59,16 +68,16 @@ Result<std::string> merge_flat(const DocumentFormat& format, const std::vector<S
 // Turns the entries that later sources override into comments, so that a placeholder such as ${PASSWORD} is no error.
 std::vector<std::string> without_overridden(const DocumentFormat& format, const std::vector<Source>& sources) {
   std::vector<std::string> texts(sources.size());
-  std::set<std::string, std::less<>> overridden;
+  std::set<std::string> overridden;
   for (std::size_t i = sources.size(); i-- > 0;) {
     auto file = divide_source(format, sources[i]).value_or(FlatFile{.text = sources[i].text});
     for (const FlatFile::Entry& entry : file.entries) {
-      if (!overridden.contains(list_name(entry.name))) continue;
+      if (!overridden.contains(entry.name)) continue;
       for (std::size_t at = entry.begin; at < entry.end; ++at) {
         if (file.text[at] != '\r' && file.text[at] != '\n') file.text[at] = '#';
       }
     }
-    for (const FlatFile::Entry& entry : file.entries) overridden.emplace(list_name(entry.name));
+    for (const FlatFile::Entry& entry : file.entries) overridden.insert(entry.name);
     texts[i] = std::move(file.text);
   }
   return texts;

@@ -1,6 +1,9 @@
 // Lays one value tree over another.
 #pragma once
 
+#include <functional>
+#include <set>
+#include <string>
 #include <string_view>
 
 #include "document/value.h"
@@ -12,7 +15,16 @@ namespace conclave::inline v1::internal::config {
 // setting, and keep the spelling of `lower`.
 void lay_over(Value& lower, Value upper);
 
-// "allow" for "allow[0]" and "allow[1].host", and otherwise the name itself. Such names are replaced together.
-std::string_view list_name(std::string_view name);
+// Finds the names that together form a list, and are therefore replaced together.
+class ListNames {
+ public:
+  // A list has an item [0]. Without one, as in errors[404], the numbers are the keys of a map.
+  void add(std::string_view name);
+  // "allow" for "allow[0]" and "allow[1].host", and otherwise the name itself.
+  std::string_view whole(std::string_view name) const;
+
+ private:
+  std::set<std::string, std::less<>> lists_;
+};
 
 }  // namespace conclave::inline v1::internal::config

@@ -58,9 +58,9 @@ Values bound(const Document& document, const std::string& name, const std::strin
   const auto bind = document(name, [](const ConfigSet& set) { return Result<ConfigSet>(set); });
   return values_of(bind(merged({{name, lower}}, {{name, upper}}).or_throw()));
 }
-const auto kAsEnv = [](const std::string& name, auto bind) { return env_document(name, bind); };
-const auto kAsProperties = [](const std::string& name, auto bind) { return properties_document(name, bind); };
-const auto kAsYaml = [](const std::string& name, auto bind) { return yaml_document(name, bind); };
+const auto as_env = [](const std::string& name, auto bind) { return env_document(name, bind); };
+const auto as_properties = [](const std::string& name, auto bind) { return properties_document(name, bind); };
+const auto as_yaml = [](const std::string& name, auto bind) { return yaml_document(name, bind); };
 
 TEST(MergeLayers, NamesKeepTheirOrderAndNewOnesFollow) {
   EXPECT_EQ(merged_text("a.yaml", "rules: {tv: /shop/tv/**, other: /shop/**}", "z: 1\nrules: {b: 1, a: 2, tv: /tv}"),
@@ -77,7 +77,7 @@ TEST(MergeLayers, ADottedNameAndANestedOneAreTheSameSetting) {
             "db:\n  password: x\n  user: a\n");
   EXPECT_EQ(merged_text("a.yaml", "a.b: {c: 1, d: 1, e: 1}", "a: {b.c: 2, b: {d: null}, f: 3}"),
             "a.b:\n  c: 2\n  e: 1\na:\n  f: 3\n");
-  EXPECT_EQ(bound(kAsYaml, "a.yaml", "server.port: 8080", "server: {port: 9090}"), (Values{{"server.port", "9090"}}));
+  EXPECT_EQ(bound(as_yaml, "a.yaml", "server.port: 8080", "server: {port: 9090}"), (Values{{"server.port", "9090"}}));
 }
 
 TEST(MergeLayers, HostNamesRemainKeys) {
@@ -90,7 +90,7 @@ TEST(MergeLayers, HostNamesRemainKeys) {
 TEST(MergeLayers, AVariableIsReplacedInPlace) {
   EXPECT_EQ(merged_text(".env", "# db\nexport PW=\nURL=pg://app:$PW@db", "NEW=1\nPW=x"),
             "# db\nexport PW=x\nURL=pg://app:$PW@db\nNEW=1\n");
-  EXPECT_EQ(merged_text("web/.env.production", "set -a\nA=1\nB=${A}\nA=2\n", "A=3"), "set -a\nA=3\nB=${A}\nA=3\n");
+  EXPECT_EQ(merged_text("web/.env.production", "set -a\nA=1\nB=${A}\nA=2\n", "A=3"), "set -a\nA=3\nB=${A}\n");
 }
 
 TEST(MergeLayers, AVariableIsDefinedBeforeItsUse) {
@@ -101,10 +101,50 @@ TEST(MergeLayers, AVariableIsDefinedBeforeItsUse) {
             "OPTS=-a\nOPTS=\"$OPTS -b\"\nRUN=$OPTS\n");
 }
 
+TEST(MergeLayers, AnOverrideSeesTheLatestValueOfWhatItUses) {
+  EXPECT_EQ(merged_text(".env", "CMD=run\nO=a\nO=${O}b", "O=${O}c\nCMD=$O"), "O=a\nO=${O}b\nO=${O}c\nCMD=$O\n");
+  EXPECT_EQ(merged_text(".env", "A=1\nB=2\n", "T=$A\nA=$B\nB=$T"), "A=1\nT=$A\nB=2\nA=$B\nB=$T\n");
+  EXPECT_EQ(error_of(merged({{".env", "HOME=/a\nDATA=$HOME/b"}}, {{".env", "HOME=$DATA/c"}})),
+            "orders/.env: HOME cannot be set before its use in line 2 of the lower file, because it needs a later "
+            "variable");
+}
+
+TEST(MergeLayers, TheLinesOfAShellStayIntact) {
+  const std::string branch = "if [ -n \"$DEV\" ]; then\n  LEVEL=debug\nfi\n";
+  EXPECT_EQ(merged_text(".env", branch, "LEVEL=warn"), branch + "LEVEL=warn\n");
+  EXPECT_THAT(error_of(merged({{".env", branch + "A=$LEVEL"}}, {{".env", "LEVEL=warn"}})), HasSubstr("has conditions"));
+  EXPECT_EQ(merged_text(".env", "O=a,\\\nb=2,\\\nc=3", "D=4"), "O=a,\\\nb=2,\\\nc=3\nD=4\n");
+}
+
+TEST(MergeLayers, ARepeatedVariableIsOverriddenOnce) {
+  EXPECT_EQ(merged_text(".env", testing::repeated("A=\n", 2000), "A=long"), "A=long\n");
+}
+
+TEST(MergeLayers, OnlyAnIndexFromZeroMakesAList) {
+  EXPECT_EQ(merged_text("a.properties", "m[404]=a\nm[500]=b\n", "m[404]=x"), "m[404]=x\nm[500]=b\n");
+  EXPECT_EQ(merged_text("a.yaml", "/v[0]/a: 1", "/v[0]/b: 2"), "/v[0]/a: 1\n/v[0]/b: 2\n");
+  EXPECT_EQ(merged_text("a.properties", "allow[]=a,b\n", "allow[0]=x"), "allow[0]=x\n");
+}
+
+TEST(MergeLayers, AListIsReplacedInAnySpelling) {
+  const std::string indexed = "app.allow[0]: a\napp.allow[1]: b";
+  EXPECT_EQ(merged_text("a.yaml", indexed, "app:\n  allow[0]: x"), "app.allow[0]: x\n");
+  EXPECT_EQ(merged_text("a.yaml", indexed, "app: {allow: [x]}"), "app:\n  allow:\n    - x\n");
+  EXPECT_EQ(merged_text("a.yaml", "app: {allow: [a, b], c: 1}", "app.allow[0]: x"), "app:\n  c: 1\napp.allow[0]: x\n");
+  EXPECT_EQ(merged_text("a.yaml", "s[0]: {a: 1, b: 1}", "s[0]: {a: 2}"), "s[0]:\n  a: 2\n");
+}
+
+TEST(MergeLayers, AValueDoesNotReplaceAMappingOfAnotherSpelling) {
+  EXPECT_EQ(merged_text("a.yaml", "level: {org: {x: WARN}}", "level.org: DEBUG"),
+            "level:\n  org:\n    x: WARN\nlevel.org: DEBUG\n");
+  EXPECT_EQ(merged_text("a.yaml", "org.x: WARN", "org: {x: {SQL: DEBUG}}"),
+            "org.x: WARN\norg:\n  x:\n    SQL: DEBUG\n");
+}
+
 TEST(MergeLayers, AListOfIndexedNamesIsReplacedWhole) {
   const std::string lower = "allow[0]=a\nm[x]=1\nallow[1]=b\nm[y]=2\ns[0].host=c\ns[0].port=1\n";
   EXPECT_EQ(merged_text("a.properties", lower, "allow[0]=x\nm[y]=3\ns=none"), "allow[0]=x\nm[x]=1\nm[y]=3\ns=none\n");
-  EXPECT_EQ(bound(kAsProperties, "a.properties", "allow[0]=a\nallow[1]=b", "allow[0]=x"), (Values{{"allow[0]", "x"}}));
+  EXPECT_EQ(bound(as_properties, "a.properties", "allow[0]=a\nallow[1]=b", "allow[0]=x"), (Values{{"allow[0]", "x"}}));
   EXPECT_EQ(merged_text("a.yaml", "allow: [a, b]", "allow[0]: x"), "allow[0]: x\n");
 }
 
@@ -120,13 +160,13 @@ TEST(MergeLayers, SectionsOfPropertiesStay) {
 TEST(MergeLayers, WhateverCanBePublishedMerges) {
   EXPECT_EQ(merged_text("a.yaml", "a: 1", "# nothing yet"), "a: 1\n");
   EXPECT_EQ(merged_text("a.yaml", "# nothing yet", "a: 1"), "a: 1\n");
-  EXPECT_EQ(bound(kAsYaml, "a.yaml", "a: 1", "# nothing yet"), (Values{{"a", "1"}}));
+  EXPECT_EQ(bound(as_yaml, "a.yaml", "a: 1", "# nothing yet"), (Values{{"a", "1"}}));
   EXPECT_EQ(merged_text("a.yaml", "- a\n---\nb: 1", "{}"), "- a\n---\nb: 1\n");
   EXPECT_EQ(merged_text("a.yaml", "a: !secret x\nb: !If [c]\n<<: !include d\ne: True\nf: !!float 1", "g: 1"),
             "a: !secret x\nb: !If\n  - c\n<<: !include d\ne: True\nf: !!float 1\ng: 1\n");
-  EXPECT_EQ(merged_text("a.properties", "# caf\xE9\na=\xE9\nflag\nb=1\n", "b=2"), "# caf\xE9\na=\xE9\nflag\nb=2\n");
-  EXPECT_EQ(bound(kAsProperties, "a.properties", "# caf\xE9\nb=1", "b=2"), (Values{{"b", "2"}}));
-  EXPECT_EQ(bound(kAsEnv, ".env", "PW=${FROM_VAULT}", "PW=x"), (Values{{"PW", "x"}}));
+  EXPECT_EQ(merged_text("a.properties", "# caf\xE9\na=\xE9\nflag\nb=1\n", "b=2"), "# caf?\na=\xE9\nflag\nb=2\n");
+  EXPECT_EQ(bound(as_properties, "a.properties", "# caf\xE9\nb=1", "b=2"), (Values{{"b", "2"}}));
+  EXPECT_EQ(bound(as_env, ".env", "PW=${FROM_VAULT}", "PW=x"), (Values{{"PW", "x"}}));
 }
 
 TEST(MergeLayers, WhatCannotBeMergedIsRefusedWithItsCause) {
