@@ -33,6 +33,16 @@ inline std::uint32_t escaped_pair(std::string_view text) {
   return high >> 10U == 0x36 && low >> 10U == 0x37 ? 0x10000 + ((high & 0x3FFU) << 10U | (low & 0x3FFU)) : 0;
 }
 
+// Whether the line may end in the header of a block scalar, such as "|" or ">-".
+inline bool has_block_header(std::string_view line) {
+  for (std::size_t at = line.find_first_of("|>"); at != line.npos; at = line.find_first_of("|>", at + 1)) {
+    if (at != 0 && !is_one_of(line[at - 1], " \t")) continue;
+    const std::size_t next = line.find_first_not_of(" \t+-0123456789", at + 1);
+    if (next == line.npos || is_one_of(line[next], "\r\n#")) return true;
+  }
+  return false;
+}
+
 // Removes indentation with tabs where it means nothing: on blank lines, and before comments and closing brackets.
 inline std::string without_idle_tabs(std::string_view text) {
   std::string result;
@@ -45,7 +55,7 @@ inline std::string without_idle_tabs(std::string_view text) {
     const bool idle = indent.find('\t') != indent.npos && (rest.empty() || is_one_of(rest[0], "\r\n#]}"));
     result += idle && (line[0] == '\t' || !after_block_indicator) ? rest : line;
     if (!is_one_of(line[0], " \t\r\n")) after_block_indicator = false;
-    after_block_indicator |= line.find_first_of("|>") != line.npos;
+    after_block_indicator |= has_block_header(line);
   }
   return result;
 }

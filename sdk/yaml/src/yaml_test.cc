@@ -93,7 +93,8 @@ TEST(Yaml, ReadsFoldedTextExactly) {
 }
 
 TEST(Yaml, IgnoresTabsThatIndentNothing) {
-  for (const char* text : {"a:\n\t# c\n  b: 1\n\t", "a:\n \t\r\n  b: '1'\n  \t # c\n", "a: {\n\tb: 1\n\t}"})
+  for (const char* text : {"a:\n\t# c\n  b: 1\n\t", "a:\n \t\r\n  b: '1'\n  \t # c\n", "a: {\n\tb: 1\n\t}",
+                           "a:\n  # x -> y | z\n  b: '1'\n  \t# c\n"})
     EXPECT_EQ(values(text), (Values{{"a.b", "1"}})) << text;
   EXPECT_EQ(values("a: |\n  x\n\n  \t\n  \t# y\n  \t}\n\t\nb:\n \t\n  c: 1"),
             (Values{{"a", "x\n\n\t\n\t# y\n\t}\n"}, {"b.c", "1"}}));
