@@ -17,11 +17,18 @@ std::vector<conclave::ConfigLayer> read_directory_layers(const Arguments& argume
   std::vector<std::string> paths;
   if (arguments.given("inherits")) paths = arguments.setting("inherits").values;
   paths.push_back(arguments.positional[0]);
+  // A relative path does not show that it lies within "." or an absolute one.
+  const bool absolute = std::ranges::any_of(paths, [](const std::filesystem::path& path) {
+    const std::filesystem::path normal = (path / "").lexically_normal();
+    return normal.is_absolute() || normal == "." || *normal.begin() == "..";
+  });
   std::vector<conclave::ConfigLayer> layers;
   for (const std::string& path : paths) {
     ConfigArgument directory = read_config_argument(path);
     if (!directory.is_directory) throw Failure(Exit::kBadArguments, "\"" + path + "\" is not a directory");
-    std::string prefix = std::filesystem::path(directory.path).lexically_normal().string();
+    std::string prefix = (absolute ? std::filesystem::absolute(directory.path) : std::filesystem::path(directory.path))
+                             .lexically_normal()
+                             .string();
     if (!prefix.ends_with('/')) prefix += '/';
     if (std::ranges::count(layers, prefix, &conclave::ConfigLayer::prefix) != 0)
       throw Failure(Exit::kBadArguments, "--inherits: \"" + path + "\" would be a layer twice");

@@ -101,6 +101,8 @@ std::string intended_key(const ConfigFile& file, bool is_new, bool in_tree, cons
 }  // namespace
 
 ConfigArgument read_config_argument(const std::string& text) {
+  if (text.contains("AGE-SECRET-KEY-"))
+    throw Failure(Exit::kBadArguments, "expected the name of a file, not a private key");
   ConfigArgument argument = split_config_argument(text);
   std::string& name = argument.name;
   std::error_code ignored;

@@ -122,7 +122,7 @@ void explain_status(const conclave::ReleaseStatus& status) {
   } else if (const std::string number = std::to_string(status.live->number); !status.drift.empty()) {
     print_line("\nThe live keys were changed directly after release " + number + ".");
     print_status_choice("Show the changes", config_command_line("diff", prefix));
-    print_status_choice("Keep them", config_command_line("publish", prefix, "-m MESSAGE"));
+    if (!status.values.empty()) print_status_choice("Keep them", config_command_line("publish", prefix, "-m MESSAGE"));
     print_status_choice("Undo them", config_command_line("rollback", prefix, number));
   } else if (status.adoption.rejected != 0) {
     print_line("\nRelease " + number + " is live, but the instances that rejected it keep their previous values.");

@@ -24,6 +24,7 @@ namespace {
 constexpr std::string_view kGenerationStem = "files-";
 constexpr const char* kAcceptedGeneration = "accepted";
 constexpr const char* kPendingMarker = "pending";
+constexpr const char* kDecryptedMarker = "decrypted";
 constexpr const char* kPrefixRecord = "prefix";
 constexpr const char* kInheritsRecord = "inherits";
 
@@ -262,9 +263,13 @@ void SyncedDirectory::commit(bool decrypted) {
   const auto current = state_.link_target(kCurrentGeneration);
   const SyncFiles files = read_generation(current);
   const auto is_gone = [&files](const auto& file) { return !files.contains(file.first); };
+  const bool was_decrypted = state_.entry(kDecryptedMarker) != Directory::Entry::kMissing;
+  if (decrypted && !was_decrypted) state_.create_file(kDecryptedMarker, "", file_mode_);
   for (const std::string& other : generations()) {
-    if (other != current && (decrypted || std::ranges::any_of(read_generation(other), is_gone))) state_.remove(other);
+    if (other != current && (decrypted || was_decrypted || std::ranges::any_of(read_generation(other), is_gone)))
+      state_.remove(other);
   }
+  if (!decrypted && was_decrypted) state_.remove(kDecryptedMarker);
   state_.remove(kPendingMarker);
   state_.sync();
 }

@@ -5,6 +5,7 @@
 //   accepted   a link to the last generation that the program accepted
 //   pending    exists from the start of a change until the program is known to have loaded `current`
 //   inherits   with --inherits: those prefixes, one per line
+//   decrypted  exists while a generation may hold decrypted values
 //   layers     with --inherits: the reloader's cache file, which shows at the next start whether a layer is lost
 //   prefix     the key prefix that the directory belongs to
 //

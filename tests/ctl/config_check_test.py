@@ -1,4 +1,5 @@
 """config check, which must not need the cluster, and the exit codes of config diff."""
+import contextlib
 import json
 import subprocess
 import unittest
@@ -18,6 +19,11 @@ class CheckTest(PrefixTest):
 
     def check(self, *arguments, code=0):
         return self.ctl.run("config", "check", self.nowhere, self.orders, "--inherits", self.common, *arguments, code=code)
+
+    def test_a_directory_within_the_current_one_is_not_listed_twice(self):
+        with contextlib.chdir(self.directory):
+            listed = self.ctl.json("config", "check", "orders", "--inherits", ".")
+        self.assertEqual({value["key"] for value in listed}, {"app.yaml", "common/app.yaml"})
 
     def schema(self, schema):
         return "--schema", self.file("schema.json", json.dumps(schema)), "--document", "app.yaml"

@@ -126,9 +126,24 @@ class Sync(SyncCase):
         self.once(*self.options)
         self.assertEqual(self.modes(has_secret), {0o600})
         self.assertEqual(self.modes(lambda path: path.name in ("etc", ".conclave")), {0o700})
-        self.store({"app.yaml.age": None})
-        self.once(*self.options)
-        self.assertEqual(self.modes(has_secret), set())
+        for options in (self.options, self.options[:2]):
+            self.store({"app.yaml.age": self.key.encrypt(f"password: {SECRET}")})
+            self.once(*self.options)
+            self.store({"app.yaml.age": None})
+            self.once(*options)
+            self.assertEqual(self.modes(has_secret), set())
+
+    def test_a_new_directory_does_not_skip_a_deleted_layer(self):
+        self.ctl("config", "publish", self.common, "-m", "Record the live keys")
+        self.ctl("del", self.common, "--prefix")
+        self.assertIn(self.common + ": the prefix no longer has any keys", self.once(*self.options, code=1))
+        self.assertEqual(self.files(), {})
+
+    def test_a_rejected_first_release_is_aborted_for_a_waiting_instance(self):
+        self.ctl("del", self.prefix, "--prefix")
+        self.follow("--exec", "false")
+        self.wait_for(lambda: self.ctl.json("config", "status", self.prefix)["adoption"]["rejected"], "the rejection")
+        self.assertIn("the release was aborted", self.ctl.fails(1, "config", "publish", self.prefix, "--set", "a=1", "--wait"))
 
     def test_a_missing_identity_keeps_the_files(self):
         self.once(*self.options[2:])
@@ -155,6 +170,8 @@ class Sync(SyncCase):
                     done = self.ctl.run(*command, key, code=1 if command[1] == "sync" and "--once" in command else 128)
                     self.assertRegex(done.stderr, "private key|not the key itself|expected a public key")
                     self.assertNotIn(body, done.stdout + done.stderr)
+        for command in (("publish", self.prefix), ("check",)):
+            self.assertNotIn(body, self.ctl.fails(128, "config", *command, f"AGE-SECRET-KEY-PQ-1{body}"))
 
     def test_once_fails_and_keeps_the_files(self):
         self.once(*self.options)

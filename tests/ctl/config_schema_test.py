@@ -24,6 +24,16 @@ class SchemaTest(PrefixTest):
         self.set_schema({"properties": {"pool.size": {"maximum": 64}}}, "--document", "app.yaml")
         self.assertIn("is more than 64", self.refused(1, "publish", self.file("app.yaml", "pool: {size: 5000}")))
 
+    def test_another_file_does_not_excuse_a_missing_document_name(self):
+        self.set_schema(POOL)
+        self.assertIn("--document app.yaml", self.refused(1, "publish", self.file("app.yaml", "a: 1"), self.file("README.md", "b")))
+
+    def test_only_the_first_section_needs_the_required_members(self):
+        self.set_schema({"required": ["host"], **POOL}, "--document", "a.properties")
+        self.config("publish", self.file("a.properties", "host=a\n#---\npool.size=1\n"))
+        self.assertIn("more than 64", self.refused(1, "publish", self.file("a.properties", "host=a\n#---\npool.size=65\n")))
+        self.assertIn("host: missing", self.refused(1, "publish", self.file("a.properties", "pool.size=1\n#---\nhost=a\n")))
+
     def test_host_names_stay_keys_of_a_map(self):
         host = {"type": "object", "required": ["port"], "properties": {"port": {"type": "integer"}}, "additionalProperties": False}
         self.set_schema({"properties": {

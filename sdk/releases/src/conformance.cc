@@ -19,16 +19,17 @@ constexpr std::size_t kSchemaLayersMax = 16;
 // Its rules would meet only the names of files, and so accept any content.
 Status check_describes_keys(const Schema& schema, const Values& values) {
   std::vector<std::string> names;
+  std::string document;
   for (const auto& value : values) {
     names.emplace_back(name_without_age(value.first).value_or(value.first));
-    if (format_of(names.back()) == nullptr) return {};
+    if (document.empty() && format_of(names.back()) != nullptr) document = names.back();
     names.push_back(value.first);
   }
-  if (names.empty() || !is_about_other_members(schema, names)) return {};
+  if (document.empty() || !is_about_other_members(schema, names)) return {};
   return fail(Code::kInvalidArgument,
-              "the schema describes the keys as one object, but all keys are documents, and it names none of them; "
+              "the schema describes the keys as one object, but names none of them; "
               "set it for one document (--document " +
-                  config::printable(names.front()) + ")");
+                  config::printable(document) + ")");
 }
 
 Status check_keys(const Schema& schema, bool typed, const Values& values, const HiddenMembers& hidden) {
@@ -64,9 +65,12 @@ Status check_file(const Schema& schema, bool typed, const std::string& name, con
   // Programs read a YAML file without documents as having no settings, so `required` must see it as such.
   if (documents->empty()) documents->push_back({.kind = config::Value::Kind::kMapping});
   for (const config::Value& document : *documents) {
-    Status checked = check_typed(schema, document, format->layout, hidden);
+    // A later section of .properties only adds to the first.
+    const bool adds = format->layout == config::Layout::kFlat && &document != documents->data();
+    const HiddenMembers absent = adds ? [](const std::string& /*path*/) { return true; } : hidden;
+    Status checked = check_typed(schema, document, format->layout, absent);
     // Other programs than reloaders bind dotted names, too.
-    if (checked && !loaded) checked = check_coercing(schema, document, format->layout, hidden);
+    if (checked && !loaded) checked = check_coercing(schema, document, format->layout, absent);
     if (!checked) return checked;
   }
   return loaded ? check_coercing(schema, *loaded, hidden) : Status();

@@ -131,11 +131,13 @@ void abort_failed_canary(const ConfigReleases& releases, std::int64_t number, Ro
 // them. A canary that another client has promoted is that client's step. `earlier` are the reports at the step.
 void abort_rejected_release(const Store& store, const Released& released, const Snapshot& snapshot,
                             const std::vector<KeyValue>& earlier, Rollout& rollout) {
-  const std::string previous = digest_of(values_before(snapshot.values, released.changes));
+  const Values before = values_before(snapshot.values, released.changes);
+  const std::string previous = digest_of(before);
   std::set<std::string> rejecting;
   for (const KeyValue& report : earlier) {
     const auto rejected = decode_report(report.value).value_or(ReportRecord{}).rejected;
-    if (rejected && rejected->digest == previous) rejecting.insert(report.key);
+    // An instance that waits for the first release rejects the empty prefix.
+    if (rejected && rejected->digest == previous && !before.empty()) rejecting.insert(report.key);
   }
   const auto culprit = std::ranges::find_if(rollout.instances, [&](const InstanceAdoption& one) {
     return one.state == AdoptionState::kRejected && !rejecting.contains(one.id);

@@ -58,7 +58,8 @@ bool LastGoodConfig::has_keys(std::size_t layer, const releases::Values& values)
 bool LastGoodConfig::had_keys(const ConfigView& view, std::size_t layer,
                               const std::optional<ConfigOffer>& running) const {
   const auto& state = view.layers[layer].state;
-  const bool none_is_live = state && state->live == 0 && state->last != 0;  // so an abort returns to no keys
+  if (state && state->live != 0) return true;           // a release is never empty
+  const bool none_is_live = state && state->last != 0;  // so an abort returns to no keys
   if (running) {
     const ConfigOffer::Part& part = running->parts[layer];
     if (!none_is_live || part.reported_number() == 0) return has_keys(layer, **part.values);
@@ -77,7 +78,7 @@ Status LastGoodConfig::check_not_lost(const ConfigView& view, std::size_t layer,
   return fail(
       Code::kFailedPrecondition,
       layers_[layer] +
-          ": the prefix no longer has any keys; restore them, or set allow_empty to give up the previous values");
+          ": the prefix no longer has any keys; restore them, or give them up with allow_empty or --allow-empty");
 }
 
 }  // namespace conclave::inline v1::internal

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <sstream>
 #include <stdexcept>
 
@@ -259,6 +260,16 @@ TEST_F(ConfigLayers, AnInstanceThatAcceptedALayersAbortedFirstReleaseGivesItUp) 
   EXPECT_TRUE(reaches(tolerant, {9, 2}));
   EXPECT_TRUE(common.wait(released).or_throw().aborted);
   EXPECT_TRUE(reaches(tolerant, {0, 2}));
+}
+
+TEST_F(ConfigLayers, ANewInstanceDoesNotStartWithoutADeletedLayer) {
+  (void)publish(common, {{"app.yaml", "password: changeme"}});
+  (void)publish(orders, {{"app.yaml", "password: x"}});
+  (void)client.del("orders/app.yaml").or_throw();
+  auto opening = std::async(std::launch::async, [this] { return start(options()); });
+  EXPECT_TRUE(rejections.gets("orders/: the prefix no longer has any keys"));
+  (void)orders.rollback(1).or_throw();
+  EXPECT_EQ(opening.get().snapshot()->value.password, "x");
 }
 
 TEST_F(ConfigLayers, TheKeysOfAnInnerLayerDoNotHideALoss) {
