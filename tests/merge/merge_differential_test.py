@@ -16,6 +16,7 @@ import dotenv
 import javaproperties
 import tomlkit
 import yaml
+
 from config_harness import PrefixTest
 
 SEEDS = range(int(os.environ.get("MERGE_SEEDS", "200")))
