@@ -28,11 +28,18 @@ class SchemaTest(PrefixTest):
         self.set_schema(POOL)
         self.assertIn("--document app.yaml", self.refused(1, "publish", self.file("app.yaml", "a: 1"), self.file("README.md", "b")))
 
-    def test_only_the_first_section_needs_the_required_members(self):
+    def test_the_sections_without_a_profile_have_the_required_members(self):
         self.set_schema({"required": ["host"], **POOL}, "--document", "a.properties")
         self.config("publish", self.file("a.properties", "host=a\n#---\npool.size=1\n"))
         self.assertIn("more than 64", self.refused(1, "publish", self.file("a.properties", "host=a\n#---\npool.size=65\n")))
-        self.assertIn("host: missing", self.refused(1, "publish", self.file("a.properties", "pool.size=1\n#---\nhost=a\n")))
+        profile = "pool.size=1\n#---\nspring.config.activate.on-profile=dev\n"
+        self.assertIn("host: missing", self.refused(1, "publish", self.file("a.properties", profile + "host=a\n")))
+        self.config("publish", self.file("a.properties", profile + "#---\nhost=a\n"))
+
+    def test_a_schema_for_nested_keys_allows_a_document_beside_them(self):
+        self.set_schema(POOL)
+        self.config("publish", "--set", "pool.size=8", self.file("logging.yaml", "a: 1"))
+        self.assertIn("more than 64", self.refused(1, "publish", "--set", "pool.size=65"))
 
     def test_host_names_stay_keys_of_a_map(self):
         host = {"type": "object", "required": ["port"], "properties": {"port": {"type": "integer"}}, "additionalProperties": False}

@@ -55,13 +55,17 @@ class Differential(unittest.TestCase):
         self.compare(["document", "nested"], case)
 
     def test_a_reloader_accepts_valid_documents(self):
-        """Except that it binds dotted names, and applies the keywords of other drafts."""
+        """Except that it binds dotted names, applies the keywords of other drafts, and reads 8 as text if no type is given."""
         def without_dots(value):
             return json.loads(json.dumps(value).replace("a.b", "ba"))
 
+        def with_types(rule):
+            is_for_text = rule.keys() & {"minLength", "maxLength", "pattern"}
+            return {"type": generators.TYPES} | rule if is_for_text else rule
+
         lines = []
         for random in map(Random, SEEDS):
-            schema = without_dots(generators.schema(random))
+            schema = json.loads(json.dumps(without_dots(generators.schema(random))), object_hook=with_types)
             if "2020-12" in schema["$schema"] and '"dependencies"' not in json.dumps(schema):
                 verdicts = reference_verdicts(schema, [without_dots(generators.document(random)) for _ in range(30)])
                 lines += [f"schema {json.dumps(schema)}"] + [f"unquoted {json.dumps(document)}" for document, valid in verdicts

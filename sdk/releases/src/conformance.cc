@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/schema.h"
+#include "document/overlay.h"
 #include "document/secret_mask.h"
 #include "document/text.h"
 #include "formats.h"
@@ -21,9 +22,15 @@ Status check_describes_keys(const Schema& schema, const Values& values) {
   std::vector<std::string> names;
   std::string document;
   for (const auto& value : values) {
-    names.emplace_back(name_without_age(value.first).value_or(value.first));
-    if (document.empty() && format_of(names.back()) != nullptr) document = names.back();
-    names.push_back(value.first);
+    const std::string name(name_without_age(value.first).value_or(value.first));
+    names.insert(names.end(), {name, value.first});
+    if (format_of(name) != nullptr) {
+      if (document.empty()) document = name;
+      continue;
+    }
+    for (std::size_t end = name.find_first_of(".["); end < kReleaseNameBytesMax;
+         end = name.find_first_of(".[", end + 1))
+      names.push_back(name.substr(0, end));  // the schema may describe pool.size within pool
   }
   if (document.empty() || !is_about_other_members(schema, names)) return {};
   return fail(Code::kInvalidArgument,
@@ -39,6 +46,20 @@ Status check_keys(const Schema& schema, bool typed, const Values& values, const 
   if (auto checked = typed ? check_typed(schema, mapping, config::Layout::kFlat, hidden) : Status(); !checked)
     return checked;
   return check_coercing(schema, ConfigSet(values, {}), hidden);
+}
+
+// What a .properties file sets for all profiles. If every section has a profile, that is the first one.
+config::Value unconditional_settings(const config::Documents& sections) {
+  std::optional<config::Value> joined;
+  for (const config::Value& section : sections) {
+    if (std::ranges::any_of(section.members, config::is_profile_condition, &config::Value::Member::first)) continue;
+    if (joined) {
+      config::lay_over(*joined, section);
+    } else {
+      joined = section;
+    }
+  }
+  return std::move(joined).value_or(sections.front());
 }
 
 Status check_file(const Schema& schema, bool typed, const std::string& name, const Values& values,
@@ -64,8 +85,10 @@ Status check_file(const Schema& schema, bool typed, const std::string& name, con
                 "a schema checks at most " + std::to_string(kSchemaDocumentsMax) + " documents in a file");
   // Programs read a YAML file without documents as having no settings, so `required` must see it as such.
   if (documents->empty()) documents->push_back({.kind = config::Value::Kind::kMapping});
+  if (format->layout == config::Layout::kFlat && documents->size() > 1)
+    documents->insert(documents->begin(), unconditional_settings(*documents));
   for (const config::Value& document : *documents) {
-    // A later section of .properties only adds to the first.
+    // A single section of .properties need not be complete.
     const bool adds = format->layout == config::Layout::kFlat && &document != documents->data();
     const HiddenMembers absent = adds ? [](const std::string& /*path*/) { return true; } : hidden;
     Status checked = check_typed(schema, document, format->layout, absent);

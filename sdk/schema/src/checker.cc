@@ -154,7 +154,10 @@ Checker::Fault Checker::number(const Value& schema, const Value& value, const Pl
 }
 
 Checker::Fault Checker::text(const Value& schema, const Value& value, const Place& place) {
-  if (!is_text(value)) return std::nullopt;
+  // A string field would read an unquoted 1234, so {"minLength": 8} refuses it unless a `type` allows numbers.
+  const bool was_text = scalars_were_text_ && (value.is(Value::Kind::kNumber) || value.is(Value::Kind::kBoolean));
+  if (!is_text(value) && !(was_text && find(schema, "type") == nullptr && interpreter_.allows_every_type()))
+    return std::nullopt;
   const std::string& text = value.text;
   if (find(schema, "minLength") != nullptr || find(schema, "maxLength") != nullptr) {
     if (!spend(text.size() / kBytesOfUnit)) return "";

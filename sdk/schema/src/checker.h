@@ -20,8 +20,12 @@ namespace conclave::inline v1::internal {
 
 class Checker {
  public:
-  Checker(const SchemaRules& rules, CheckMode mode, HiddenMembers hidden = nullptr, bool all_drafts = false)
-      : evaluation_(rules, mode, all_drafts), hidden_(std::move(hidden)), text_mode_(mode) {}
+  // `retyped`: a reloader's second reading, in which unquoted values have the types that a publisher gives them.
+  Checker(const SchemaRules& rules, CheckMode mode, HiddenMembers hidden = nullptr, bool retyped = false)
+      : evaluation_(rules, mode, retyped),
+        hidden_(std::move(hidden)),
+        scalars_were_text_(retyped && mode == CheckMode::kCoercing),
+        text_mode_(mode) {}
 
   Status check(const Value& document);  // kInvalidArgument with the place and what is wrong there
 
@@ -74,6 +78,7 @@ class Checker {
 
   Evaluation evaluation_;
   const HiddenMembers hidden_;
+  const bool scalars_were_text_;
   SchemaStack stack_{evaluation_};
   Interpreter interpreter_{evaluation_, stack_};
   CheckMode text_mode_;        // the evaluation's mode, except within ambiguous()

@@ -17,6 +17,7 @@ class Interpreter {
   std::optional<Value> typed(CheckMode mode, const Value& schema, const Value& value);
   std::optional<Value> regrouped(const Value& schema, const Value& mapping);
   std::optional<Value> with_typed_items(const Value& list, const Place& place);  // so that "1, 1.0" has a duplicate
+  bool allows_every_type() { return allowed_types(stack_.applied(), expectations_) == kAnyType; }
 
  private:
   std::optional<Value> coerced_text(const Value& schema, const Value& text);

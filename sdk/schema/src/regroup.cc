@@ -19,6 +19,18 @@ std::optional<std::size_t> leading_index(std::string_view name) {
   return index;
 }
 
+// What follows the parent that ends at `end`. Spring writes the items of a list as a[0][1].b, which gives "0.1.b".
+std::string name_within(std::string_view name, std::size_t end) {
+  std::string rest;
+  while (name.substr(end).starts_with('[')) {
+    const std::size_t close = name.find_first_not_of("0123456789", end + 1);
+    if (close == name.npos || name[close] != ']') return {};
+    rest.append(".").append(name.substr(end + 1, close - end - 1));
+    end = close + 1;
+  }
+  return rest.append(name.substr(end)).substr(1);
+}
+
 class Regrouper {
  public:
   Regrouper(Evaluation& evaluation, Expectations& expectations, SchemaStack& stack, const Value& schema,
@@ -56,18 +68,19 @@ class Regrouper {
 
   // The shortest beginning of a dotted name that stands for an object or a list.
   std::optional<std::string_view> parent_of(std::string_view name, const Value& value) {
-    if (name.find('.') == name.npos || declared_.contains(name)) return std::nullopt;
+    if (name.find_first_of(".[") == name.npos || declared_.contains(name)) return std::nullopt;
     const bool whole = mentions(stack_.applied(), name) || has_own_pattern(name, value);
-    for (std::size_t dot = name.find('.'); dot != name.npos; dot = name.find('.', dot + 1)) {
-      if (!evaluation_.spend(kWorkOfValue + dot)) break;
-      const std::string_view parent = name.substr(0, dot);
-      if ((!whole || declared_.contains(parent)) && contains(parent, name.substr(dot + 1), value, whole)) return parent;
+    for (std::size_t end = name.find_first_of(".["); end != name.npos; end = name.find_first_of(".[", end + 1)) {
+      if (!evaluation_.spend(kWorkOfValue + end + name.size() / kBytesOfUnit)) break;
+      const std::string_view parent = name.substr(0, end);
+      if ((!whole || declared_.contains(parent)) && contains(parent, name, value, whole)) return parent;
     }
     return std::nullopt;
   }
 
   // `whole`: the undivided name has rules, too.
-  bool contains(std::string_view parent, std::string_view rest, const Value& value, bool whole) {
+  bool contains(std::string_view parent, std::string_view name, const Value& value, bool whole) {
+    const std::string rest = name_within(name, parent.size());
     const bool named = mentions(stack_.applied(), parent);
     const AppliedSchemas rules =
         named ? schemas_for(evaluation_, stack_.applied(), {.name = parent}) : rules_for_entry(parent);
@@ -85,6 +98,7 @@ class Regrouper {
       return (evaluation_.mode() == CheckMode::kFlat || only_required) && (types & kArrayType) != 0 &&
              leading_index(rest).has_value();
     }
+    if (name[parent.size()] == '[') return false;
     if (named) {
       const Value* present = mapping_.find(parent);
       const bool taken = present != nullptr && (type_of(*present) & (kObjectType | kNullType)) == 0;
@@ -96,7 +110,7 @@ class Regrouper {
     const TypeSet given = untyped ? ~(kObjectType | kNullType) : type_of(value);
     if (!value.is(Value::Kind::kMapping) && (types == kAnyType || (types & given) == 0)) return true;
     if (!value.is(Value::Kind::kMapping) && (mentions(rules, rest) || mentions(rules, first_part(rest)))) return true;
-    const AppliedSchemas undivided = rules_for_entry(std::string(parent).append(".").append(rest));
+    const AppliedSchemas undivided = rules_for_entry(name);
     return std::ranges::all_of(undivided, [](const AppliedSchema& rule) { return rule.schema->members.empty(); });
   }
 
@@ -142,7 +156,7 @@ class Regrouper {
       for (std::size_t i = 0; i < value.items.size(); ++i) add(name + '.' + std::to_string(i), value.items[i]);
       for (const auto& [key, member] : value.members) add(std::string(name).append(".").append(key), member);
     } else if (const auto parent = parent_of(name, value)) {
-      group(*parent, value.position).members.emplace_back(name.substr(parent->size() + 1), value);
+      group(*parent, value.position).members.emplace_back(name_within(name, parent->size()), value);
     } else {
       members_.emplace(name, value);
     }

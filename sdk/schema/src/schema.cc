@@ -3,6 +3,7 @@
 #include <cmath>
 
 #include "checker.h"
+#include "conclave/fields.h"
 #include "document/set_content.h"
 #include "rules.h"
 #include "typed_check.h"
@@ -24,9 +25,12 @@ internal::Value mapping_of(const internal::config::SetContent& content) {
   return mapping;
 }
 
+// Words such as "yes" stay untyped, because programs read them as booleans.
 void give_natural_types(internal::Value& value) {
   if (value.is(internal::Value::Kind::kUntyped)) {
-    value = internal::with_natural_type(value);
+    internal::Value natural = internal::with_natural_type(value);
+    if (natural.is(internal::Value::Kind::kString) && internal::parse_bool(value.text)) return;
+    value = std::move(natural);
     // These are numbers in YAML, although no field reads them.
     const bool negative = value.text.starts_with('-');
     const std::string word = value.text.substr(negative || value.text.starts_with('+') ? 1 : 0);

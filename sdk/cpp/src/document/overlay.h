@@ -15,6 +15,11 @@ namespace conclave::inline v1::internal::config {
 // setting, and keep the spelling of `lower`.
 void lay_over(Value& lower, Value upper);
 
+// Whether Spring applies a document with this dotted name only to some profiles.
+inline bool is_profile_condition(std::string_view name) {
+  return name.starts_with("spring.config.activate.") || name == "spring.profiles";
+}
+
 // Finds the names that together form a list, and are therefore replaced together.
 class ListNames {
  public:

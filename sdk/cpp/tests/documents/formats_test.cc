@@ -40,6 +40,22 @@ std::string check(const std::string& rules, const Result<ConfigSet>& set) {
   return error_of(schema(rules).check(*set));
 }
 
+TEST(YamlSchema, AppliesItsRulesToWhatAFieldWouldRead) {
+  const auto verdict = [](const std::string& rules, const std::string& yaml) {
+    const Status checked = Schema::parse(rules).or_throw().check(read_yaml(yaml).or_throw());
+    return checked ? "valid" : checked.error().message;
+  };
+  const std::string tls = R"({"if": {"properties": {"tls": {"const": true}}}, "then": {"required": ["ca"]}})";
+  EXPECT_EQ(verdict(tls, "tls: yes"), "ca: missing");
+  EXPECT_EQ(verdict(tls, "tls: no"), "valid");
+  const auto for_a = [](const std::string& rule) { return R"({"properties": {"a": )" + rule + "}}"; };
+  EXPECT_THAT(verdict(for_a(R"({"minLength": 8})"), "a: 1234"), EndsWith("4 characters, at least 8 required"));
+  EXPECT_THAT(verdict(for_a(R"({"pattern": "^v"})"), "a: true"), EndsWith("does not match ^v"));
+  EXPECT_EQ(verdict(for_a(R"({"anyOf": [{"type": "integer"}, {"type": "string"}], "pattern": "%$"})"), "a: 2"),
+            "valid");
+  EXPECT_EQ(verdict(for_a(R"({"not": {"type": "string"}})"), "a: 8"), "valid");
+}
+
 TEST(SchemaOfDocument, NestedAndDottedRulesApplyToEveryFormat) {
   for (
       const char* rules :
