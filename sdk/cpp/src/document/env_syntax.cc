@@ -18,6 +18,16 @@ bool is_shell_word(std::string_view word) {
   return std::ranges::count(kWords, word) != 0;
 }
 
+// Whether a shell would find another assignment in the unquoted rest of a line.
+bool has_assignment(std::string_view rest) {
+  for (std::size_t equals = rest.find('='); equals != rest.npos; equals = rest.find('=', equals + 1)) {
+    std::size_t begin = equals;
+    while (begin > 0 && (is_alphanumeric(rest[begin - 1]) || rest[begin - 1] == '_')) --begin;
+    if (begin > 0 && begin < equals && (rest[begin - 1] == ' ' || rest[begin - 1] == '\t')) return true;
+  }
+  return false;
+}
+
 class EnvParser {
  public:
   EnvParser(std::string_view text, const DocumentLimits& limits, Warnings* lenient = nullptr, FlatFile* file = nullptr)
@@ -90,28 +100,33 @@ class EnvParser {
       } else if (file_->statement.line == 0) {
         file_->statement = start;
       }
-      file_->has_conditions |= name == "if" || name.starts_with('[');
+      if (name == "set" && rest.starts_with("+a")) file_->separator = begin;
+      file_->keeps_lines |= name == "if" || name.starts_with('[');
       statement_end_ = offset();
       return {};
     }
     const std::size_t first = rest_.find_first_not_of(kBlanks);
     const char opening = first == rest_.npos ? ' ' : rest_[first];
     const bool backticks = lenient() && opening == '`' && rest_.find('`', first + 1) != rest_.npos;
-    auto value = opening == '"' || opening == '\'' || backticks ? quoted_value() : plain_value();
+    auto value = opening == '"' || opening == '\'' || backticks ? quoted_value() : plain_value(exported);
     if (!value) return fail(std::move(value.error()));
     statement_end_ = offset();
-    if (file_ != nullptr) file_->entries.push_back({std::string(name), begin, name_begin, offset()});
+    if (file_ != nullptr) {
+      file_->entries.push_back({std::string(name), begin, name_begin, offset()});
+      file_->separator = std::string::npos;
+    }
     builder_.key(std::string(name), start);
     return builder_.scalar(Value::Kind::kUntyped, std::move(*value), start);
   }
 
   // A # starts a comment only after white space.
-  Result<std::string> plain_value() {
+  Result<std::string> plain_value(bool exported) {
     const Position start = position();
     std::string_view value = take_until("\r\n");
     value = value.substr(0, std::min(value.find(" #"), value.find("\t#")));
     if (!lenient() && value.find("${") != value.npos) return error_at(start, kNoExpansion);
     continued_ = value.ends_with('\\');
+    if (file_ != nullptr) file_->keeps_lines |= exported && has_assignment(value);
     value.remove_prefix(std::min(value.find_first_not_of(kBlanks), value.size()));
     return std::string(value.substr(0, value.find_last_not_of(kBlanks) + 1));
   }
@@ -142,6 +157,7 @@ class EnvParser {
     if (!lenient() || position().line != start.line)
       return error_at(start, "text follows the closing quote of this value");
     continued_ = after.ends_with('\\');
+    if (file_ != nullptr) file_->keeps_lines |= has_assignment(" " + std::string(after));
     return out.append(after);
   }
 

@@ -1,6 +1,7 @@
 #include "document/flat_merge.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string_view>
@@ -55,22 +56,29 @@ ListNames lists_of(const FlatFile& lower, const FlatFile& upper) {
 struct Setting {
   const Entry* first = nullptr;  // in the lower file
   bool overridden = false;
-  bool extended = false;  // the upper file uses the lower value, as OPTS="$OPTS -v" does
-  bool needed = false;    // the upper file uses its own value
-  std::size_t first_use = std::string::npos;
-  std::size_t defined_at = 0;    // from here on, it has its latest value
-  std::size_t last_read_at = 0;  // by the upper file
+  bool extended = false;                      // the upper file uses the lower value, as OPTS="$OPTS -v" does
+  bool needed = false;                        // the upper file uses its own value
+  std::size_t first_use = std::string::npos;  // of its last value, or of any if that is replaced
+  std::size_t defined_at = 0;                 // from here on, it has its latest value
+  std::size_t last_read_at = 0;               // by the upper file
 
   bool replaced() const { return overridden && !extended; }
 };
 
+enum class Variables : std::uint8_t {
+  kNone,
+  kInPlace,
+  kHoisted,  // a variable that the upper file sets and then uses comes as early as it can
+};
+
 // Inserts the entries of `upper` before the offset `end`. No line of `lower` moves.
-Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, const FlatFile& upper, bool expands) {
+Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, const FlatFile& upper,
+                                    Variables variables) {
   const ListNames lists = lists_of(lower, upper);
   std::map<std::string_view, Setting> settings;
   const auto setting_of = [&](const Entry& entry) -> Setting& { return settings[lists.whole(entry.name)]; };
   const auto uses = [&](const FlatFile& file, const Entry& entry) {
-    return variables_in(expands ? text_between(file, entry.begin, entry.end) : "");
+    return variables_in(variables != Variables::kNone ? text_between(file, entry.begin, entry.end) : "");
   };
   for (const Entry& entry : upper.entries) {
     for (const std::string_view name : uses(upper, entry)) {
@@ -87,22 +95,26 @@ Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, cons
     own.defined_at = next_line(lower, entry);
     for (const std::string_view name : uses(lower, entry))
       settings[name].first_use = std::min(settings[name].first_use, entry.begin);
+    own.first_use = std::string::npos;
   }
-  // A shell may skip any line, so only the end of the file is certain to take effect.
-  const std::size_t start = lower.has_conditions || lower.entries.empty() ? end : lower.entries.front().begin;
+  // A shell may skip any line or assign more in it, so only the end of the file is certain to take effect.
+  const std::size_t start = lower.keeps_lines || lower.entries.empty() ? end : lower.entries.front().begin;
   for (const Entry& entry : upper.entries) {
     Setting& own = setting_of(entry);
-    const bool extends = own.extended && own.first != nullptr;
-    const std::size_t place = extends ? 0 : own.first != nullptr ? own.first->begin : own.needed ? 0 : end;
+    const bool in_place = own.first != nullptr && !own.extended && !(own.needed && variables == Variables::kHoisted);
+    const std::size_t place = in_place ? own.first->begin : own.first != nullptr || own.needed ? 0 : end;
     std::size_t at =
         std::max({std::min({place, own.first_use, end}), std::min(start, end), own.defined_at, own.last_read_at});
     const auto used = uses(upper, entry);
     for (const std::string_view name : used) at = std::max(at, settings[name].defined_at);
-    if (!extends && at > own.first_use) {
+    if (at > own.first_use) {
+      const char* const cause = lower.keeps_lines                  ? "which has conditions or two assignments on a line"
+                                : own.last_read_at > own.first_use ? "because an earlier line uses its lower value"
+                                                                   : "because it needs a later variable";
       return error_at({.origin = upper.statement.origin},
                       printable(entry.name) + " cannot be set before its use in line " +
                           std::to_string(PositionFinder(lower.text).at(own.first_use).line) + " of the lower file, " +
-                          (lower.has_conditions ? "which has conditions" : "because it needs a later variable"));
+                          cause);
     }
     own.defined_at = at;
     for (const std::string_view name : used) settings[name].last_read_at = std::max(settings[name].last_read_at, at);
@@ -127,8 +139,9 @@ Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, cons
     text += text_between(lower, copied, offset);
   };
   for (const Entry& entry : lower.entries) {
-    if (lower.has_conditions || !setting_of(entry).replaced()) continue;
+    if (lower.keeps_lines || !setting_of(entry).replaced()) continue;
     copy_until(entry.begin);
+    text.erase(text.find_last_not_of(" \t") + 1);  // its indentation
     copied = next_line(lower, entry);
   }
   copy_until(lower.text.size());
@@ -138,8 +151,7 @@ Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, cons
 // Whether the first section applies only to some profile.
 bool is_conditional(const FlatFile& file) {
   return std::ranges::any_of(file.entries, [&](const Entry& entry) {
-    return entry.begin < file.separator &&
-           (entry.name.starts_with("spring.config.activate.") || entry.name == "spring.profiles");
+    return entry.begin < file.separator && is_profile_condition(entry.name);
   });
 }
 
@@ -149,7 +161,9 @@ Result<std::string> merge_env(const FlatFile& lower, const FlatFile& upper) {
   if (lower.entries.empty()) return whole_lines(lower.text) + upper.text;
   if (upper.statement.line != 0)
     return error_at(upper.statement, "only NAME=value lines can be merged into another file");
-  return replace_entries(lower, lower.text.size(), upper, true);
+  const std::size_t end = std::min(lower.keeps_lines ? std::string::npos : lower.separator, lower.text.size());
+  auto text = replace_entries(lower, end, upper, Variables::kInPlace);
+  return text ? std::move(text) : replace_entries(lower, end, upper, Variables::kHoisted);
 }
 
 Result<std::string> merge_properties(const FlatFile& lower, const FlatFile& upper) {
@@ -165,7 +179,7 @@ Result<std::string> merge_properties(const FlatFile& lower, const FlatFile& uppe
     // Spring ignores a separator that has a comment next to it.
     return whole_lines(lower.text) + "\n#---\n" + whole_lines(upper.text.substr(upper.entries.front().begin));
   }
-  return replace_entries(lower, std::min(lower.separator, lower.text.size()), upper, false);
+  return replace_entries(lower, std::min(lower.separator, lower.text.size()), upper, Variables::kNone);
 }
 
 }  // namespace conclave::inline v1::internal::config

@@ -21,9 +21,9 @@ struct FlatFile {
 
   std::string text = {};
   std::vector<Entry> entries = {};
-  std::size_t separator = std::string::npos;  // the first "#---" of a .properties file
+  std::size_t separator = std::string::npos;  // the first "#---" of .properties, or a final "set +a" of .env
   Position statement = {};                    // the first line of a .env file that assigns no value; line 0 if none
-  bool has_conditions = false;                // of a shell
+  bool keeps_lines = false;                   // it has a shell's conditions, or two assignments on a line
 };
 
 Result<FlatFile> divide_env(std::string text);

@@ -1,6 +1,7 @@
 #include "document/merge.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -91,6 +92,29 @@ Status lay_document_over(Value& lower, Value upper) {
   return {};
 }
 
+void collect_conditions(const Value& value, const std::string& path, std::map<std::string, const Value*>& conditions) {
+  for (const auto& [name, member] : value.members) {
+    if (!(path + name).starts_with("spring")) continue;
+    if (is_profile_condition(path + name) && !member.is(Value::Kind::kMapping) && !member.is(Value::Kind::kNull))
+      conditions.emplace(path + name, &member);
+    collect_conditions(member, path + name + '.', conditions);
+  }
+}
+
+// Otherwise the lower settings would vanish from all other profiles.
+Status check_adds_no_condition(const Value& lower, const Value& upper) {
+  std::map<std::string, const Value*> old_conditions;
+  std::map<std::string, const Value*> new_conditions;
+  collect_conditions(lower, "", old_conditions);
+  collect_conditions(upper, "", new_conditions);
+  for (const auto& [name, value] : new_conditions) {
+    if (old_conditions.contains(name)) continue;
+    return error_at(value->position, printable(name) + " would also apply to the settings of " +
+                                         key_of(*lower.position.origin) + "; use another file name");
+  }
+  return {};
+}
+
 bool has_settings(const Value& document) { return !document.is(Value::Kind::kMapping) || !document.members.empty(); }
 
 }  // namespace
@@ -161,6 +185,8 @@ Result<Documents> merge_documents(const DocumentFormat& format, std::string_view
       const auto [several, other] = merged.size() > 1 ? std::tie(merged, *documents) : std::tie(*documents, merged);
       return error_at(several[1].position, "a file with several documents cannot be merged with " +
                                                key_of(*other.front().position.origin) + "; use another file name");
+    } else if (auto checked = check_adds_no_condition(merged.front(), documents->front()); !checked) {
+      return fail(checked.error());
     } else if (auto laid = lay_document_over(merged.front(), std::move(documents->front())); !laid) {
       return fail(laid.error());
     }

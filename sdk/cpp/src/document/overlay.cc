@@ -45,7 +45,7 @@ void collect_names(const Value& upper, const std::string& path, std::vector<std:
   }
 }
 
-// Marks what `upper` does not name itself of the lists that it gives.
+// Marks what `upper` does not name itself of the lists that it gives. A mapping stays if one of its members does.
 void remove_other_items(const DottedValues& unmatched, const Value& upper) {
   std::vector<std::string> names;
   collect_names(upper, "", names);
@@ -56,7 +56,9 @@ void remove_other_items(const DottedValues& unmatched, const Value& upper) {
   std::set<std::string_view> given;
   for (const std::string& name : names) given.insert(lists.whole(name));
   for (const auto& [name, value] : unmatched) {
-    if (given.contains(lists.whole(name)) && !own.contains(name)) value->removed = true;
+    const auto is_removed = [](const Value::Member& member) { return member.second.removed; };
+    value->removed =
+        given.contains(lists.whole(name)) && !own.contains(name) && std::ranges::all_of(value->members, is_removed);
   }
 }
 

@@ -15,6 +15,7 @@
 namespace conclave::merge_test {
 namespace {
 
+using ::testing::AllOf;
 using ::testing::ElementsAre;
 using testing::encrypted;
 using testing::error_of;
@@ -109,11 +110,42 @@ TEST(MergeLayers, AnOverrideSeesTheLatestValueOfWhatItUses) {
             "variable");
 }
 
+TEST(MergeLayers, NoLowerLineSeesAnOverriddenValue) {
+  EXPECT_EQ(
+      error_of(merged({{".env", "PW=changeme\nURL=app:${PW}@db\n"}}, {{".env", "DSN=x:${PW}\nPW=secret"}})),
+      "orders/.env: PW cannot be set before its use in line 2 of the lower file, because an earlier line uses its "
+      "lower value");
+  const std::string java = "OPTS=-a\nRUN=$OPTS\nHEAP=1g\n";
+  EXPECT_THAT(error_of(merged({{".env", java}}, {{".env", "OPTS=$OPTS,$HEAP"}})), HasSubstr("needs a later variable"));
+  EXPECT_EQ(merged_text(".env", java, "HEAP=2g\nOPTS=$OPTS,$HEAP"), "HEAP=2g\nOPTS=-a\nOPTS=$OPTS,$HEAP\nRUN=$OPTS\n");
+  EXPECT_EQ(merged_text(".env", "URL=\nCACHE=$URL\nPW=\n", "PW=x\nURL=app:$PW"), "PW=x\nURL=app:$PW\nCACHE=$URL\n");
+}
+
 TEST(MergeLayers, TheLinesOfAShellStayIntact) {
+  EXPECT_EQ(merged_text(".env", "set -a\nA=1\nset +a\n", "B=2"), "set -a\nA=1\nB=2\nset +a\n");
   const std::string branch = "if [ -n \"$DEV\" ]; then\n  LEVEL=debug\nfi\n";
   EXPECT_EQ(merged_text(".env", branch, "LEVEL=warn"), branch + "LEVEL=warn\n");
   EXPECT_THAT(error_of(merged({{".env", branch + "A=$LEVEL"}}, {{".env", "LEVEL=warn"}})), HasSubstr("has conditions"));
   EXPECT_EQ(merged_text(".env", "O=a,\\\nb=2,\\\nc=3", "D=4"), "O=a,\\\nb=2,\\\nc=3\nD=4\n");
+}
+
+TEST(MergeLayers, AnotherAssignmentOnTheSameLineIsKept) {
+  EXPECT_EQ(merged_text(".env", "export A=1 B=2\n", "A=3"), "export A=1 B=2\nexport A=3\n");
+  EXPECT_EQ(merged_text(".env", "A='1' B=2\n", "A=3"), "A='1' B=2\nA=3\n");
+  EXPECT_EQ(merged_text(".env", "export A=1 B=2\nC=$B\n", "D=3"), "export A=1 B=2\nC=$B\nD=3\n");
+  EXPECT_THAT(error_of(merged({{".env", "export A=1 B=2\nC=$B"}}, {{".env", "B=3"}})), HasSubstr("B cannot be set"));
+  EXPECT_EQ(merged_text(".env", "A=-Da=1 -Db=2\nB=host=a port=1 \nC=$B\n", "A=3\nB=4"), "A=3\nB=4\nC=$B\n");
+}
+
+TEST(MergeLayers, AProfileDoesNotSpreadToALowerDocument) {
+  const std::string nested = "spring:\n  config:\n    activate:\n      on-profile: dev\n";
+  for (const std::string& upper : {nested, std::string("spring.config: {activate.on-profile: dev}")}) {
+    EXPECT_THAT(error_of(merged({{"a.yaml", "pool: 1"}}, {{"a.yaml", upper}})),
+                AllOf(StartsWith("orders/a.yaml"), HasSubstr("spring.config.activate.on-profile would also apply")));
+    EXPECT_EQ(merged_text("a.yaml", nested, upper), nested);
+  }
+  EXPECT_EQ(merged_text("a.yaml", nested, "pool: 2"), nested + "pool: 2\n");
+  EXPECT_EQ(merged_text("a.yaml", "a: 1", "spring.profiles: {active: dev}"), "a: 1\nspring.profiles:\n  active: dev\n");
 }
 
 TEST(MergeLayers, ARepeatedVariableIsOverriddenOnce) {
@@ -132,6 +164,9 @@ TEST(MergeLayers, AListIsReplacedInAnySpelling) {
   EXPECT_EQ(merged_text("a.yaml", indexed, "app: {allow: [x]}"), "app:\n  allow:\n    - x\n");
   EXPECT_EQ(merged_text("a.yaml", "app: {allow: [a, b], c: 1}", "app.allow[0]: x"), "app:\n  c: 1\napp.allow[0]: x\n");
   EXPECT_EQ(merged_text("a.yaml", "s[0]: {a: 1, b: 1}", "s[0]: {a: 2}"), "s[0]:\n  a: 2\n");
+  EXPECT_EQ(merged_text("a.yaml", "s[0]: {a: 1, b: 1}", "s[0].a: 2"), "s[0]:\n  a: 2\n");
+  EXPECT_EQ(merged_text("a.yaml", "s[0]: {a: 1, b: 1}", "s[0].c: 2"), "s[0].c: 2\n");
+  EXPECT_EQ(merged_text("a.yaml", "s[0]: {db: {a: 1}, b: 1}", "s[0]: {db.a: 2}"), "s[0]:\n  db:\n    a: 2\n");
 }
 
 TEST(MergeLayers, AValueDoesNotReplaceAMappingOfAnotherSpelling) {
@@ -151,6 +186,7 @@ TEST(MergeLayers, AListOfIndexedNamesIsReplacedWhole) {
 TEST(MergeLayers, SectionsOfPropertiesStay) {
   const std::string profile = "#---\nspring.config.activate.on-profile=dev\nlog=debug\n";
   EXPECT_EQ(merged_text("a.properties", "pool=10\n" + profile, "pool=50\nnew=1"), "pool=50\nnew=1\n" + profile);
+  EXPECT_EQ(merged_text("a.properties", "  l[0]=a\n  l[1]=b\n" + profile, "l[0]=x"), "  l[0]=x\n" + profile);
   // A last section wins over every profile.
   EXPECT_EQ(merged_text("a.properties", "log=info\n" + profile, "# quiet\nlog=warn"),
             "log=info\n" + profile + "\n#---\nlog=warn\n");
