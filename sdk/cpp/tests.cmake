@@ -56,7 +56,8 @@ add_dependencies(threads_tests sdk_client_tests)
 
 conclave_sdk_process_test(sdk_layers_tests PER_FILE sdk_ LABELS sdk_process threads
   LIBS conclave::releases conclave::toml conclave::yaml nlohmann_json::nlohmann_json
-  SOURCES tests/documents/layers_process_test.cc tests/documents/merge_test.cc tests/documents/nested_test.cc)
+  SOURCES tests/documents/layers_process_test.cc tests/documents/merge_test.cc tests/documents/nested_test.cc
+          tests/documents/secrets_process_test.cc)
 
 conclave_sdk_process_test(sdk_cluster_tests PER_FILE sdk_ SOURCES testing/cluster_test.cc tests/faults/follower_fault_test.cc
   tests/faults/single_endpoint_test.cc tests/faults/frozen_member_test.cc

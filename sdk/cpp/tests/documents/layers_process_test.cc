@@ -1,136 +1,21 @@
-// A ConfigReloader with layers and secrets, against a server.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <filesystem>
-#include <fstream>
+// A ConfigReloader with layers, against a server.
 #include <future>
-#include <sstream>
-#include <stdexcept>
 
-#include "conclave/config.h"
-#include "conclave/config_releases.h"
 #include "conclave/watch.h"
-#include "conclave/yaml.h"
 #include "config/config_values.h"
 #include "config/release_layout.h"
-#include "runtime/guarded.h"
-#include "runtime/random.h"
+#include "layers_fixture.h"
 #include "support/test_auth.h"
-#include "support/test_secrets.h"
-#include "support/test_server.h"
-#include "support/test_wait.h"
 
 namespace conclave::layers_process_test {
 namespace {
 
-using namespace std::chrono_literals;
 using ::testing::AllOf;
 using ::testing::ElementsAre;
 using testing::encrypted;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
-using ::testing::StartsWith;
-
-constexpr const char* kSecret = "marked-s3cret-91c4";
-constexpr const char* kOtherIdentity = "AGE-SECRET-KEY-13JDGJQ2AAPYQV92257SKU6A7EPTHLM4AXKU224GLVN28MXZDZW9QF2V7EJ\n";
-
-struct Settings {
-  int shared = 0;
-  int own = 0;
-  std::string password = {};
-  bool operator==(const Settings&) const = default;
-};
-using Reloader = ConfigReloader<Settings>;
-
-template <class Condition>
-bool soon(Condition condition) {
-  return testing::eventually(condition, 30s);
-}
-
-std::string text_of_file(const std::string& path) {
-  std::ostringstream text;
-  text << std::ifstream(path).rdbuf();
-  return text.str();
-}
-
-// Lines from any thread.
-class Transcript {
- public:
-  void add(const std::string& line) {
-    const internal::MutexGuard lock(mutex_);
-    text_ += line + '\n';
-  }
-  std::string text() const {
-    const internal::MutexGuard lock(mutex_);
-    return text_;
-  }
-  bool gets(const std::string& part) const {
-    const bool found = soon([&] { return text().find(part) != std::string::npos; });
-    if (!found) ADD_FAILURE() << "expected " << part << " in:\n" << text();
-    return found;
-  }
-
- private:
-  mutable internal::AnnotatedMutex mutex_;
-  std::string text_ CONCLAVE_GUARDED_BY(mutex_);
-};
-
-class LayersTest : public ::testing::Test {
- protected:
-  LayersTest() { std::filesystem::create_directory(directory); }
-  ~LayersTest() override { std::filesystem::remove_all(directory); }
-
-  ConfigOptions<Settings> options(const std::string& prefix = "orders/", int shared_max = 99) {
-    const auto fields = Fields<Settings>{}
-                            .optional("pool.shared", &Settings::shared, between(0, shared_max))
-                            .optional("pool.own", &Settings::own, between(0, 99))
-                            .optional("password", &Settings::password);
-    return {.prefix = prefix,
-            .bind = yaml_document("app.yaml", fields),
-            .on_rejected = [this](Revision, const Error& why) { rejections.add(why.message); },
-            .call = {.timeout = 30s},
-            .settle = 0ms,
-            .inherits = {"common"}};
-  }
-  Result<Reloader> open(ConfigOptions<Settings> config, ClientOptions connection) {
-    connection.log = [this](const LogLine& line) { log.add(std::string(line.text)); };
-    return Reloader::open(Client::open(connection).or_throw(), std::move(config));
-  }
-  static bool reaches(const Reloader& reloader, const Settings& wanted) {
-    return soon([&] { return reloader.snapshot()->value == wanted; });
-  }
-
-  Transcript log;
-  Transcript rejections;
-  const std::string directory = ::testing::TempDir() + "conclave-layers-" + internal::random_hex(16);
-  const std::string cache = directory + "/cache";
-};
-
-class ConfigLayers : public LayersTest {
- protected:
-  Reloader start(ConfigOptions<Settings> config) { return open(std::move(config), server.options()).or_throw(); }
-  Reloader start_reporting(ConfigOptions<Settings> config) {
-    config.adoption = {.id = "pod-0"};
-    return start(std::move(config));
-  }
-  void put(const std::string& key, const std::string& value) const { (void)client.put(key, value).or_throw(); }
-  static Released publish(const ConfigReleases& releases, ConfigMap values, bool canary = false) {
-    return releases
-        .publish({.set = std::move(values)},
-                 {.canary = canary ? std::optional(CanarySelector{.percent = 100}) : std::nullopt})
-        .or_throw();
-  }
-  static Rollout roll_out(const ConfigReleases& releases, const std::string& yaml, bool canary = false) {
-    return releases.wait(publish(releases, {{"app.yaml", yaml}}, canary), {.abort_on_failure = canary}).or_throw();
-  }
-
-  testing::TestServer server;
-  Client client = server.client();
-  const ConfigReleases common = ConfigReleases::open(client, "common/").or_throw();
-  const ConfigReleases orders = ConfigReleases::open(client, "orders/").or_throw();
-};
 
 TEST_F(ConfigLayers, ATransactionOverTwoLayersIsSeenWhole) {
   put("common/app.yaml", "pool: {shared: 0}");
@@ -406,88 +291,6 @@ TEST_F(ConfigLayers, ABadReleaseIsNotBlamedOnAnotherLayer) {
   EXPECT_THAT(blocked.instances.at(0).reason, AllOf(HasSubstr("orders/app.yaml: line 1"), Not(HasSubstr("4711"))));
   EXPECT_EQ(roll_out(orders, "pool: {own: 3}").outcome, RolloutOutcome::kApplied);
   EXPECT_TRUE(soon([&] { return common.status().or_throw().adoption.applied == 1; }));
-}
-
-TEST_F(ConfigLayers, NoMessageQuotesASecret) {
-  const std::string secret = kSecret;
-  put("common/app.yaml", "pool: {shared: 1}");
-  auto config = options();
-  config.identity_file = testing::identity_path();
-  config.validate = [](const Settings& settings) -> Status {
-    if (settings.own == 1) return fail(Code::kInvalidArgument, "cannot log in with u:" + settings.password + "@db");
-    if (settings.own == 2) throw std::runtime_error("thrown with " + settings.password.substr(2, 12));
-    return {};
-  };
-  config.on_change = [](const auto&, const auto& now) { throw std::runtime_error("late " + now->value.password); };
-  const Reloader reloader = start_reporting(config);
-  std::string reports;
-  for (const auto& [plain, message] :
-       ConfigMap{{"pool: {own: " + secret + "}", "orders/app.yaml.age: line 1: pool.own: <value> is not"},
-                 {"a: 1\nb: *" + secret, "orders/app.yaml.age: line 2"},
-                 {"pool: {own: 1}\npassword: " + secret, "cannot log in with u:<secret>@db"},
-                 {"pool: {own: 2}\npassword: " + secret, "thrown with <secret>"}}) {
-    const Rollout rollout = orders.wait(publish(orders, {{"app.yaml.age", encrypted(plain)}})).or_throw();
-    EXPECT_EQ(rollout.outcome, RolloutOutcome::kFailed);
-    EXPECT_TRUE(rejections.gets(message));
-    reports += rollout.instances.at(0).reason;
-  }
-  put("orders/app.yaml.age", encrypted(secret + ": 1\npassword: " + secret));
-  EXPECT_TRUE(log.gets("no field reads: orders/app.yaml.age: line 1: <secret>") && log.gets("late <secret>"));
-  EXPECT_THAT(log.text() + rejections.text() + reports, Not(HasSubstr("s3cret")));
-}
-
-TEST_F(ConfigLayers, NoMessageQuotesThePreviousSecret) {
-  const std::string chinese = "\xE5\xAF\x86\xE7\xA0\x81";
-  put("orders/app.yaml.age", encrypted(std::string("password: ") + kSecret));
-  auto config = options();
-  config.identity_file = testing::identity_path();
-  config.validate = [&](const Settings& settings) -> Status {
-    if (settings.own == 0) return {};
-    return fail(Code::kInvalidArgument, std::string("cannot replace ") + kSecret + " with " + settings.password);
-  };
-  config.on_change = [](const auto& before, const auto&) { throw std::runtime_error("was " + before->value.password); };
-  const Reloader reloader = start(config);
-  put("orders/app.yaml.age", encrypted("pool: {own: 1}\npassword: " + chinese));
-  EXPECT_TRUE(log.gets("cannot replace <secret> with <secret>"));
-  put("orders/app.yaml.age", encrypted("password: next"));
-  EXPECT_TRUE(log.gets("was <secret>"));
-  EXPECT_THAT(log.text() + rejections.text(), Not(HasSubstr("s3cret")));
-}
-
-TEST_F(ConfigLayers, ASecretWithoutAnIdentityIsRejected) {
-  put("orders/app.yaml", "password: changeme");
-  put("orders/dog.age", "unknown");
-  auto alone = options();
-  alone.inherits.clear();
-  const Reloader reloader = start_reporting(options());
-  put("orders/app.yaml.age", encrypted("password: new"));
-  EXPECT_TRUE(rejections.gets("orders/app.yaml.age: cannot decrypt it"));
-  alone.call.timeout = 3s;
-  const auto refused = open(alone, server.options());
-  ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().code, Code::kPermissionDenied);
-  EXPECT_THAT(refused.error().message, StartsWith("orders/app.yaml.age: cannot decrypt it: no identity is given"));
-}
-
-TEST_F(ConfigLayers, AWrongKeyIsARejectionUntilTheIdentityFileHasTheRightOne) {
-  put("orders/app.yaml", "password: old");
-  auto config = options();
-  config.identity_file = directory + "/key";
-  EXPECT_THAT(open(config, server.options()).error().message, HasSubstr("identity_file: "));
-  std::ofstream(config.identity_file) << kOtherIdentity;
-  const Reloader reloader = start(config);
-  put("orders/app.yaml.age", encrypted("password: new"));
-  EXPECT_TRUE(rejections.gets("orders/app.yaml.age: cannot decrypt it: "));
-  EXPECT_EQ(reloader.snapshot()->value.password, "old");
-  std::ofstream(config.identity_file, std::ios::app) << text_of_file(testing::identity_path());
-  EXPECT_TRUE(reaches(reloader, {.password = "new"}));
-
-  std::filesystem::remove(config.identity_file);
-  put("orders/app.yaml.age", encrypted("password: newer"));
-  EXPECT_TRUE(reaches(reloader, {.password = "newer"}));
-  EXPECT_TRUE(log.gets("its previous keys stay in use"));
-  std::ofstream(config.identity_file) << kOtherIdentity << "AGE-SECRET-KEY-1TYPO";
-  EXPECT_TRUE(log.gets("line 2 is no valid private key") && log.gets("so a restart would fail: orders/app.yaml.age"));
 }
 
 TEST_F(ConfigLayers, APrefixWithoutItsSlashLoadsOnlyItsOwnKeysAlsoFromAnOldCacheFile) {
