@@ -12,7 +12,6 @@
 #include <optional>
 
 #include "conclave/config.h"
-#include "conclave/config_releases.h"
 #include "ctl/cli/context.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
@@ -102,19 +101,6 @@ conclave::ConfigOptions<bool> read_sync_source(const Arguments& arguments, const
 }
 
 // The reloader would wait for an acceptable set, so a rejection cancels it.
-// A reloader that does not report reads no release data, so it would take a deleted layer for one that never had keys.
-void refuse_deleted_layers(const conclave::Client& client, const conclave::ConfigOptions<bool>& options) {
-  if (options.allow_empty) return;
-  std::vector<std::string> layers = options.inherits;
-  layers.push_back(options.prefix);
-  for (const std::string& layer : layers) {
-    const auto keys = client.range({.key = layer, .prefix = true, .count_only = true});
-    const auto releases = conclave::ConfigReleases::open(client, layer);
-    if (keys && keys->count == 0 && releases && releases->status().value_or(conclave::ReleaseStatus{}).live)
-      throw Failure(Exit::kError, layer + ": the prefix no longer has any keys; restore them, or pass --allow-empty");
-  }
-}
-
 void sync_files_once(Context& context, FileSync& files, conclave::ConfigOptions<bool> options) {
   std::stop_source rejected;
   std::string reason;
@@ -136,7 +122,6 @@ void sync_files_once(Context& context, FileSync& files, conclave::ConfigOptions<
   };
   const bool is_plain = options.inherits.empty() && options.identity_file.empty();
   const conclave::Client client = is_plain ? context.client() : open_sync_client(context);
-  refuse_deleted_layers(client, options);
   auto reloader = conclave::ConfigReloader<bool>::open(client, std::move(options));
   if (!reason.empty()) throw Failure(files.rejection_code(), reason);
   if (!reloader && rejected.stop_requested()) throw Failure(Exit::kError, unbound->get_future().get());

@@ -64,6 +64,7 @@ void FileSync::follow_path() {
     if (SyncFiles found = opened->accepted_files(); !found.empty()) accepted_ = std::move(found);
   } else if (!opened->shows(*accepted_)) {
     opened->claim();
+    if (options_.decrypts) opened->mark_decrypted();
     opened->show(*accepted_);
     opened->accept();
   }
@@ -76,9 +77,10 @@ conclave::Result<bool> FileSync::update(const SyncFiles& files, conclave::Revisi
   const bool shown = directory_->shows(files);
   const bool retry = retries_.has_failed(files);
   directory_->claim();
+  if (options_.decrypts) directory_->mark_decrypted();
   if (shown && !directory_->is_pending()) {
     accepted_ = files;
-    directory_->commit(options_.decrypts);  // an older version may have left a removed secret
+    directory_->commit(!options_.decrypts);  // an older version may have left a removed secret
     if (!std::exchange(announced_, true) || retry) print_diagnostic("conclavectl: up to date: " + what);
     return true;
   }
@@ -88,7 +90,7 @@ conclave::Result<bool> FileSync::update(const SyncFiles& files, conclave::Revisi
   const bool has_fallback = shown ? accepted_ && accepted_ != files : !stays || !directory_->visible_files().empty();
   const bool settled = accepted_ && !directory_->is_pending();  // the program runs the accepted files
   if (!shown) directory_->show(files);
-  const conclave::Status loaded = load_visible_files(retry);
+  const conclave::Status loaded = load_visible_files(retry, !options_.decrypts);
   if (loaded) {
     announced_ = true;
     print_diagnostic("conclavectl: synced " + what);
@@ -98,7 +100,7 @@ conclave::Result<bool> FileSync::update(const SyncFiles& files, conclave::Revisi
   bool suspect = false;
   if (untouched && settled) {
     directory_->roll_back();
-    directory_->commit(options_.decrypts);
+    directory_->commit(false);
   } else if (has_fallback) {
     const bool restored = restore_previous_files(retry);
     if (!restored && stays) directory_->show(files);
@@ -108,13 +110,13 @@ conclave::Result<bool> FileSync::update(const SyncFiles& files, conclave::Revisi
 }
 
 // Runs the command, and commits the files if it succeeds.
-conclave::Status FileSync::load_visible_files(bool quiet) {
+conclave::Status FileSync::load_visible_files(bool quiet, bool is_plain) {
   SyncFiles files = directory_->visible_files();
   if (options_.command) {
     if (auto ran = options_.command->run(quiet); !ran) return ran;
   }
   accepted_ = std::move(files);
-  directory_->commit(options_.decrypts);
+  directory_->commit(is_plain);
   return {};
 }
 
@@ -122,7 +124,7 @@ conclave::Status FileSync::load_visible_files(bool quiet) {
 // or loaded part of the files.
 bool FileSync::restore_previous_files(bool quiet) {
   if (!directory_->roll_back()) return false;
-  const conclave::Status loaded = load_visible_files(quiet);
+  const conclave::Status loaded = load_visible_files(quiet, false);
   if (!loaded && !quiet) warn("while restoring the previous files: " + loaded.error().message);
   return loaded.has_value();
 }

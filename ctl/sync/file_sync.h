@@ -43,7 +43,7 @@ class FileSync {
   tl::unexpected<conclave::Error> reject(const Failure& failure, bool retried);
   void follow_path();
   conclave::Result<bool> update(const SyncFiles& files, conclave::Revision revision);
-  conclave::Status load_visible_files(bool quiet);
+  conclave::Status load_visible_files(bool quiet, bool is_plain);
   bool restore_previous_files(bool quiet);
 
   const Options options_;

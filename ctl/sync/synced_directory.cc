@@ -258,18 +258,22 @@ void SyncedDirectory::accept() {
     state_.replace_link(kAcceptedGeneration, *current, state_);
 }
 
-void SyncedDirectory::commit(bool decrypted) {
+void SyncedDirectory::mark_decrypted() const {
+  if (state_.entry(kDecryptedMarker) == Directory::Entry::kMissing)
+    state_.create_file(kDecryptedMarker, "", file_mode_);
+}
+
+void SyncedDirectory::commit(bool is_plain) {
   accept();
   const auto current = state_.link_target(kCurrentGeneration);
   const SyncFiles files = read_generation(current);
   const auto is_gone = [&files](const auto& file) { return !files.contains(file.first); };
   const bool was_decrypted = state_.entry(kDecryptedMarker) != Directory::Entry::kMissing;
-  if (decrypted && !was_decrypted) state_.create_file(kDecryptedMarker, "", file_mode_);
   for (const std::string& other : generations()) {
-    if (other != current && (decrypted || was_decrypted || std::ranges::any_of(read_generation(other), is_gone)))
+    if (other != current && (was_decrypted || std::ranges::any_of(read_generation(other), is_gone)))
       state_.remove(other);
   }
-  if (!decrypted && was_decrypted) state_.remove(kDecryptedMarker);
+  if (is_plain && was_decrypted) state_.remove(kDecryptedMarker);
   state_.remove(kPendingMarker);
   state_.sync();
 }

@@ -44,14 +44,16 @@ class SyncedDirectory {
   // Whether exactly these files are visible. Throws if a foreign file is in the way of one.
   bool shows(const SyncFiles& files) const;
 
-  void claim() const;  // records the prefix and the layers
+  void claim() const;           // records the prefix and the layers
+  void mark_decrypted() const;  // records that files may hold secrets; call it before they are written
   // Makes the files visible and pending. If that fails, it rolls back and throws. The previous generation is kept for
   // programs that are still reading it.
   void show(const SyncFiles& files);
   void accept();  // makes the visible files the accepted ones
   // accept(), and the files are no longer pending. Deletes the previous generation if it may hold a removed secret: if
-  // it has a file that is gone, or with `decrypted` in any case, because a secret can be part of a merged document.
-  void commit(bool decrypted);
+  // it has a file that is gone, or after mark_decrypted() in any case, because a secret can be part of a merged
+  // document. `is_plain`: the visible files are known to hold no secret, which ends that mark.
+  void commit(bool is_plain);
   // Returns to the accepted files or, if there are none, to those before show(). Returns false if there were none.
   bool roll_back();
 

@@ -137,7 +137,26 @@ class Sync(SyncCase):
         self.ctl("config", "publish", self.common, "-m", "Record the live keys")
         self.ctl("del", self.common, "--prefix")
         self.assertIn(self.common + ": the prefix no longer has any keys", self.once(*self.options, code=1))
+        self.log_until(self.follow(*self.options, "--no-adoption"), "no longer has any keys")
         self.assertEqual(self.files(), {})
+
+    def test_only_its_own_keys_count_for_an_outer_layer(self):
+        outer, self.prefix = self.prefix + "outer/", self.prefix + "outer/eu/"
+        self.ctl("config", "publish", outer, "--set", "eu/a=1")
+        self.log_until(process := self.follow("--inherits", outer), "synced")
+        self.stop(process)
+        self.ctl("config", "publish", outer, "--set", "b=1")
+        self.ctl("del", outer + "b")
+        self.dir = self.outer / "new"
+        self.assertIn(outer + ": the prefix no longer has any keys", self.once("--inherits", outer, code=1))
+
+    def test_a_secret_leaves_no_copy_after_a_rejection(self):
+        self.store({"tls/key.age": None})
+        self.once(*self.options)
+        self.store({"app.yaml.age": None})
+        self.once(*self.options[:2], "--exec", "exit 75", code=1)
+        self.once(*self.options[:2])
+        self.assertEqual([copy.read_text() for copy in self.dir.glob(".conclave/files-*/app.yaml")], ["host: a\npool: 2\n"])
 
     def test_a_rejected_first_release_is_aborted_for_a_waiting_instance(self):
         self.ctl("del", self.prefix, "--prefix")

@@ -130,6 +130,14 @@ class DirectoryTest(SyncCase):
         self.once("--exec", LOG_APP)
         self.assertEqual((self.files(), self.runs(), self.modes("app")), ({"app": "2\n"}, ["2"], {0o640}))
 
+    def test_removes_the_secret_of_a_directory_that_is_marked_as_decrypted(self):
+        subprocess.run(["tar", "-xpf", GOLDEN.with_name("decrypted.tar.xz"), "--no-same-owner", "-C", self.outer], check=True)
+        self.assertEqual(self.files(), {"app": "secret\n"})
+        self.prefix = "golden-secret/"
+        self.store({"app": "plain\n"})
+        self.once()
+        self.assertEqual([copy.read_text() for copy in self.dir.glob(".conclave/files-*/app")], ["plain\n"])
+
 
 if __name__ == "__main__":
     unittest.main()

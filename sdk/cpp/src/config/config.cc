@@ -120,7 +120,8 @@ Status Reloader::Impl::start() {
       return releases::selects(by, reporters[layer]->id(), labels);
     };
   }
-  source_ = std::make_shared<LayerFollower>(handle_->core(), layers, selected, hooks);
+  const bool follows_states = hooks_.adoption || !hooks_.allow_empty;  // they tell a deleted layer from a new one
+  source_ = std::make_shared<LayerFollower>(handle_->core(), layers, follows_states, selected, hooks);
   applier_ = std::make_unique<ConfigApplier>(core(), hooks_, reporters_);
   if (const auto read = applier_->refresh_identities(); !read) return fail(read.error());
   source_->start();

@@ -243,7 +243,7 @@ void ConfigApplier::run(Offer offer) {
 }
 
 RunningRelease ConfigApplier::release() const {
-  const std::uint64_t packed = release_;
+  const std::uint64_t packed = hooks_.adoption ? release_.load() : 0;
   return {.number = static_cast<std::int64_t>(packed >> kReleaseShift),
           .canary = (packed & kCanaryBit) != 0,
           .drift = (packed & kDriftBit) != 0};

@@ -58,7 +58,8 @@ bool LastGoodConfig::has_keys(std::size_t layer, const releases::Values& values)
 bool LastGoodConfig::had_keys(const ConfigView& view, std::size_t layer,
                               const std::optional<ConfigOffer>& running) const {
   const auto& state = view.layers[layer].state;
-  if (state && state->live != 0) return true;           // a release is never empty
+  // An intact release may have only the keys of inner layers.
+  if (state && state->live != 0 && state->digest != releases::digest_of(view.layers[layer].live)) return true;
   const bool none_is_live = state && state->last != 0;  // so an abort returns to no keys
   if (running) {
     const ConfigOffer::Part& part = running->parts[layer];

@@ -24,12 +24,12 @@ Result<releases::Values> canary_values(const RangeResult& stored, const releases
 
 }  // namespace
 
-LayerFollower::LayerFollower(std::shared_ptr<Core> core, const std::vector<std::string>& prefixes, Selected selected,
-                             Hooks hooks)
+LayerFollower::LayerFollower(std::shared_ptr<Core> core, const std::vector<std::string>& prefixes, bool follows_states,
+                             Selected selected, Hooks hooks)
     : core_(std::move(core)), selected_(std::move(selected)), hooks_(std::move(hooks)) {
   for (const std::string& prefix : prefixes) {
     layers_.push_back({prefix});
-    all_states_.push_back(selected_ && releases::managed_prefix(prefix));  // others cannot have releases
+    all_states_.push_back(follows_states && releases::managed_prefix(prefix));  // others cannot have releases
   }
 }
 
@@ -183,8 +183,8 @@ Task<void> LayerFollower::publish(States states, Listing listing) {
     ConfigView::Layer& seen = view.layers.emplace_back();
     seen.live = ConfigValues::of(layer.prefix, *range++).values;
     if (states[i]) seen.state = state_in(layer, *range++);
-    if (states[i] != all_states_[i]) warn_of_denial(layer);
-    if (seen.state && seen.state->canary && selected_(i, seen.state->canary->selector)) {
+    if (states[i] != all_states_[i] && selected_) warn_of_denial(layer);
+    if (seen.state && seen.state->canary && selected_ && selected_(i, seen.state->canary->selector)) {
       const Status read = co_await read_canary(layer, *seen.state->canary, listing.revision);
       if (number != listings_ || ended_.stop_requested()) co_return;
       if (!read && read.error().code != Code::kPermissionDenied) co_return retry_later(read.error());

@@ -1,4 +1,4 @@
-// Follows the layers of a configuration, with adoption also their release states. Watches only signal that something
+// Follows the layers of a configuration, and usually their release states. Watches only signal that something
 // changed. The data comes from one linearizable transaction, so all of it belongs together, and revisions never go
 // back.
 #pragma once
@@ -27,10 +27,11 @@ class LayerFollower final : public std::enable_shared_from_this<LayerFollower> {
     std::function<void()> on_view;                 // view() is ready to be applied
     std::function<void(const Error&)> on_trouble;  // the read is retried
   };
-  // Whether that layer's canary selects this instance. Null: the release states are not followed.
+  // Whether that layer's canary selects this instance. Null: the instance takes no canaries.
   using Selected = std::function<bool(std::size_t layer, const releases::Selector&)>;
 
-  LayerFollower(std::shared_ptr<Core> core, const std::vector<std::string>& prefixes, Selected selected, Hooks hooks);
+  LayerFollower(std::shared_ptr<Core> core, const std::vector<std::string>& prefixes, bool follows_states,
+                Selected selected, Hooks hooks);
 
   void start();
   void refresh() CONCLAVE_EXCLUDES(mutex_);  // brings the view up to date, then calls on_view
