@@ -16,9 +16,10 @@ class InputLimits(ClusterTest):
         """Repeats `piece` until the command stops reading. Returns its error and the whole MiB that it has accepted."""
         process = self.ctl.start(self, *arguments, bufsize=0, pipesize=65536)
         sent = process.stdin.write(start)
+        block = piece * (65536 // len(piece))
         with contextlib.suppress(BrokenPipeError):
             while sent < 300 * MIB:
-                sent += process.stdin.write(piece * (65536 // len(piece)))
+                sent += process.stdin.write(block[(sent - len(start)) % len(block):])  # a signal can cut a write short
         errors = process.communicate(timeout=TIMEOUT)[1].decode()
         self.assertEqual(process.returncode, 3, errors[:200])
         return errors.splitlines()[-1], sent // MIB
