@@ -231,8 +231,8 @@ def main(server, program):
         for _ in range(3):
             services.append(stack.enter_context(Service(program, cluster, database, identity)))
             services[-1].wait_for_log("listening on")
-        # Each instance has a session, a candidate and a registration.
-        eventually(lambda: len(leases(cluster.leader())) == 9, LIMIT, "nine leases")
+        # Each instance has a session, a candidate, a registration, and an adoption report for each of its two layers.
+        eventually(lambda: len(leases(cluster.leader())) == 3 * 5, LIMIT, "five leases for each instance")
         leases_before = leases(cluster.leader())
 
         with contextlib.ExitStack() as sockets:
