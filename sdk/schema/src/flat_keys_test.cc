@@ -80,11 +80,11 @@ TEST(FlatKeys, IndexesFormAListWhenPublished) {
   EXPECT_THAT(published(rules, {{"a.4000000000.port", "1"}}), HasSubstr("is not of type array"));
 }
 
-TEST(FlatKeys, IndexesInBracketsFormAListWhenPublished) {
+TEST(FlatKeys, IndexesInBracketsFormAList) {
   const std::string rules = for_a(R"({"properties": {"b": {"type": "array", "items": {"type": "array", "items":
       {"properties": {"port": {"maximum": 9}}}}}, "errors": {"additionalProperties": false}}})");
   EXPECT_EQ(both(rules, {{"a.b[0][0].port", "1"}, {"a.b[1][0].port", "2"}, {"a.errors[404]", "x"}}), "fits");
-  EXPECT_EQ(published(rules, {{"a.b[0][0].port", "1"}, {"a.b[1][0].port", "10"}}), "a.b.1.0.port: 10 is more than 9");
+  EXPECT_EQ(both(rules, {{"a.b[0][0].port", "1"}, {"a.b[1][0].port", "10"}}), "a.b.1.0.port: 10 is more than 9");
   EXPECT_EQ(both(R"({"required": ["a"], "properties": {"a": {"type": "array"}}, "additionalProperties": false})",
                  {{"a[0]", "x"}}),
             "fits");

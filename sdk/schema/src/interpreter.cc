@@ -14,9 +14,10 @@ std::optional<Value> Interpreter::typed(CheckMode mode, const Value& schema, con
     if (mode == CheckMode::kCoercing) return coerced_text(schema, value);
     return flat_text(stack_.applied(), evaluation_.keyword(schema, "type") != nullptr, value);
   }
-  if (evaluation_.mode() != CheckMode::kFlat || !value.is(Value::Kind::kMapping)) return std::nullopt;
+  if (evaluation_.mode() == CheckMode::kTyped || !value.is(Value::Kind::kMapping)) return std::nullopt;
   const bool list = (allowed_types(stack_.applied(), expectations_) & (kArrayType | kObjectType)) == kArrayType;
-  return list && evaluation_.spend(kRoundsOfSorting * work_to_compare(value)) ? indexed_list(value) : std::nullopt;
+  if (!list || !evaluation_.spend(kRoundsOfSorting * work_to_compare(value))) return std::nullopt;
+  return indexed_list(value, evaluation_.mode());
 }
 
 std::optional<Value> Interpreter::regrouped(const Value& schema, const Value& mapping) {

@@ -12,23 +12,25 @@ namespace {
 
 std::string_view first_part(std::string_view name) { return name.substr(0, name.find('.')); }
 
-std::optional<std::size_t> leading_index(std::string_view name) {
-  std::size_t index = 0;
-  std::from_chars(name.data(), name.data() + name.size(), index);
-  if (std::to_string(index) != first_part(name)) return std::nullopt;
-  return index;
+// What follows the parent that ends at `end`. Spring writes the items of a list as a[0][1].b, which gives "[0][1].b".
+std::string_view name_within(std::string_view name, std::size_t end) {
+  return name.substr(end + (name.substr(end).starts_with('.') ? 1 : 0));
 }
 
-// What follows the parent that ends at `end`. Spring writes the items of a list as a[0][1].b, which gives "0.1.b".
-std::string name_within(std::string_view name, std::size_t end) {
-  std::string rest;
-  while (name.substr(end).starts_with('[')) {
-    const std::size_t close = name.find_first_not_of("0123456789", end + 1);
-    if (close == name.npos || name[close] != ']') return {};
-    rest.append(".").append(name.substr(end + 1, close - end - 1));
-    end = close + 1;
-  }
-  return rest.append(name.substr(end)).substr(1);
+struct Item {
+  std::size_t index = 0;
+  std::string_view member = {};  // empty if the name is that of the whole item
+};
+
+// Reads "[0]" and "[0].host". Only flat keys also count as items without the brackets.
+std::optional<Item> item_of(std::string_view name, CheckMode mode) {
+  const bool brackets = name.starts_with('[');
+  if (!brackets && mode != CheckMode::kFlat) return std::nullopt;
+  std::size_t index = 0;
+  std::from_chars(name.data() + (brackets ? 1 : 0), name.data() + name.size(), index);
+  const std::string written = brackets ? '[' + std::to_string(index) + ']' : std::to_string(index);
+  if (name.substr(0, name.find_first_of(".[", 1)) != written) return std::nullopt;
+  return Item{index, name_within(name, written.size())};
 }
 
 class Regrouper {
@@ -80,7 +82,7 @@ class Regrouper {
 
   // `whole`: the undivided name has rules, too.
   bool contains(std::string_view parent, std::string_view name, const Value& value, bool whole) {
-    const std::string rest = name_within(name, parent.size());
+    const std::string_view rest = name_within(name, parent.size());
     const bool named = mentions(stack_.applied(), parent);
     const AppliedSchemas rules =
         named ? schemas_for(evaluation_, stack_.applied(), {.name = parent}) : rules_for_entry(parent);
@@ -92,11 +94,10 @@ class Regrouper {
       describes_object |= expected.describes_object;
     }
     if (types != 0 && (types & kObjectType) == 0) {
-      // Coercion forms no list from indexes, but they do satisfy a subschema that only requires it.
+      // Coercion forms no list from indexes without brackets, but they do satisfy a subschema that only requires it.
       const bool only_required =
           declared_.contains(parent) && schemas_for(evaluation_, {{&schema_}}, {.name = parent}).empty();
-      return (evaluation_.mode() == CheckMode::kFlat || only_required) && (types & kArrayType) != 0 &&
-             leading_index(rest).has_value();
+      return (types & kArrayType) != 0 && item_of(rest, only_required ? CheckMode::kFlat : evaluation_.mode());
     }
     if (name[parent.size()] == '[') return false;
     if (named) {
@@ -156,7 +157,7 @@ class Regrouper {
       for (std::size_t i = 0; i < value.items.size(); ++i) add(name + '.' + std::to_string(i), value.items[i]);
       for (const auto& [key, member] : value.members) add(std::string(name).append(".").append(key), member);
     } else if (const auto parent = parent_of(name, value)) {
-      group(*parent, value.position).members.emplace_back(name_within(name, parent->size()), value);
+      group(*parent, value.position).members.emplace_back(std::string(name_within(name, parent->size())), value);
     } else {
       members_.emplace(name, value);
     }
@@ -186,21 +187,23 @@ std::optional<Value> regroup(Evaluation& evaluation, Expectations& expectations,
   return Regrouper(evaluation, expectations, stack, schema, mapping).run();
 }
 
-std::optional<Value> indexed_list(const Value& mapping) {
+std::optional<Value> indexed_list(const Value& mapping, CheckMode mode) {
   std::map<std::size_t, Value> items;
   for (const auto& [name, value] : mapping.members) {
-    const auto index = leading_index(name);
-    if (!index) return std::nullopt;
-    const std::size_t dot = name.find('.');
+    const auto named = item_of(name, mode);
+    if (!named) return std::nullopt;
     const Value empty{.kind = Value::Kind::kMapping, .position = value.position};
-    Value& item = items.try_emplace(*index, dot == name.npos ? value : empty).first->second;
-    if (dot == name.npos) continue;
+    Value& item = items.try_emplace(named->index, named->member.empty() ? value : empty).first->second;
+    if (named->member.empty()) continue;
     if (!item.is(Value::Kind::kMapping)) return std::nullopt;
-    item.members.emplace_back(name.substr(dot + 1), value);
+    item.members.emplace_back(std::string(named->member), value);
   }
   if (items.empty() || items.rbegin()->first != items.size() - 1) return std::nullopt;
   Value list{.kind = Value::Kind::kList, .position = mapping.position};
-  for (auto& item : items) list.items.push_back(std::move(item.second));
+  for (auto& [index, item] : items) {
+    std::ranges::stable_sort(item.members, {}, &Value::Member::first);
+    list.items.push_back(std::move(item));
+  }
   return list;
 }
 

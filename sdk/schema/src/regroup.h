@@ -14,7 +14,7 @@ namespace conclave::inline v1::internal {
 std::optional<Value> regroup(Evaluation& evaluation, Expectations& expectations, SchemaStack& stack,
                              const Value& schema, const Value& mapping);
 
-// The list that names such as "0.host", "0.port" and "1.host" stand for. Null unless they count from 0 without a gap.
-std::optional<Value> indexed_list(const Value& mapping);
+// The list that names such as "[0].host" and "1.host" stand for. Null unless they count from 0 without a gap.
+std::optional<Value> indexed_list(const Value& mapping, CheckMode mode);
 
 }  // namespace conclave::inline v1::internal

@@ -54,6 +54,10 @@ TEST(YamlSchema, AppliesItsRulesToWhatAFieldWouldRead) {
   EXPECT_EQ(verdict(for_a(R"({"anyOf": [{"type": "integer"}, {"type": "string"}], "pattern": "%$"})"), "a: 2"),
             "valid");
   EXPECT_EQ(verdict(for_a(R"({"not": {"type": "string"}})"), "a: 8"), "valid");
+  const std::string list = for_a(R"({"type": "array", "items": {"maximum": 9, "items": {"maximum": 9}}})");
+  EXPECT_EQ(verdict(list, "a[0]: 1\na[1]: 9"), "valid");
+  EXPECT_THAT(verdict(list, "a[0]: 1\na[1]: 10"), EndsWith("a.1: 10 is more than 9"));
+  EXPECT_THAT(verdict(list, "a: {0: 1}"), EndsWith("is not of type array"));
 }
 
 TEST(SchemaOfDocument, NestedAndDottedRulesApplyToEveryFormat) {
