@@ -2,6 +2,7 @@
 // the forms that only some of them accept.
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "conclave/document.h"
 #include "document/flat_merge.h"
@@ -18,14 +19,16 @@ bool is_shell_word(std::string_view word) {
   return std::ranges::count(kWords, word) != 0;
 }
 
-// Whether a shell would find another assignment in the unquoted rest of a line.
-bool has_assignment(std::string_view rest) {
+// The further names that a shell would assign in the unquoted rest of a line.
+std::vector<std::string> assigned_in(std::string_view rest) {
+  std::vector<std::string> names;
   for (std::size_t equals = rest.find('='); equals != rest.npos; equals = rest.find('=', equals + 1)) {
     std::size_t begin = equals;
     while (begin > 0 && (is_alphanumeric(rest[begin - 1]) || rest[begin - 1] == '_')) --begin;
-    if (begin > 0 && begin < equals && (rest[begin - 1] == ' ' || rest[begin - 1] == '\t')) return true;
+    if (begin > 0 && begin < equals && (rest[begin - 1] == ' ' || rest[begin - 1] == '\t'))
+      names.emplace_back(rest.substr(begin, equals - begin));
   }
-  return false;
+  return names;
 }
 
 class EnvParser {
@@ -74,6 +77,10 @@ class EnvParser {
     return name;
   }
 
+  void note_continuation(std::string_view line_end) {
+    if (line_end.ends_with('\\')) continued_line_ = position().line;
+  }
+
   Status entry() {
     const Position start = position();
     const std::size_t begin = offset();
@@ -81,7 +88,9 @@ class EnvParser {
     const bool exported = name == "export" && !next_is("=");
     const std::size_t name_begin = exported ? offset() : begin;
     if (exported) name = take_name();
-    const bool continues = std::exchange(continued_, false);
+    const auto continued_line = std::exchange(continued_line_, 0);
+    const bool continues = continued_line != 0;
+    comment_size_ = 0;
     const auto allowed = [](char c) { return is_alphanumeric(c) || c == '_' || c == '.' || c == '-'; };
     const bool plain_name = std::ranges::all_of(name, allowed);
     if (!name.empty() && next_is("=") && (plain_name || lenient())) {
@@ -93,10 +102,11 @@ class EnvParser {
       if (!lenient() || !(inherited || continues || is_shell_word(name)))
         return error_at(start, "expected NAME=value, but found " + (name.empty() ? "no name" : quote_value(name)));
       const std::string_view rest = take_until("\r\n");
-      continued_ = (rest.empty() ? name : rest).ends_with('\\');
+      note_continuation(rest.empty() ? name : rest);
       if (file_ == nullptr) return {};
       if (continues && !file_->entries.empty() && file_->entries.back().end == statement_end_) {
         file_->entries.back().end = offset();
+        file_->entries.back().comment_size = 0;
       } else if (file_->statement.line == 0) {
         file_->statement = start;
       }
@@ -112,7 +122,10 @@ class EnvParser {
     if (!value) return fail(std::move(value.error()));
     statement_end_ = offset();
     if (file_ != nullptr) {
-      file_->entries.push_back({std::string(name), begin, name_begin, offset()});
+      file_->keeps_lines |= !further_names_.empty() || (continues && start.line == continued_line + 1);
+      file_->entries.push_back({std::string(name), begin, name_begin, offset(), comment_size_});
+      for (std::string& further : std::exchange(further_names_, {}))
+        file_->entries.push_back({std::move(further), offset(), offset(), offset()});
       file_->separator = std::string::npos;
     }
     builder_.key(std::string(name), start);
@@ -122,11 +135,12 @@ class EnvParser {
   // A # starts a comment only after white space.
   Result<std::string> plain_value(bool exported) {
     const Position start = position();
-    std::string_view value = take_until("\r\n");
-    value = value.substr(0, std::min(value.find(" #"), value.find("\t#")));
+    const std::string_view line = take_until("\r\n");
+    std::string_view value = line.substr(0, std::min(line.find(" #"), line.find("\t#")));
+    comment_size_ = line.size() - value.size();
     if (!lenient() && value.find("${") != value.npos) return error_at(start, kNoExpansion);
-    continued_ = value.ends_with('\\');
-    if (file_ != nullptr) file_->keeps_lines |= exported && has_assignment(value);
+    note_continuation(value);
+    if (exported) further_names_ = assigned_in(value);
     value.remove_prefix(std::min(value.find_first_not_of(kBlanks), value.size()));
     return std::string(value.substr(0, value.find_last_not_of(kBlanks) + 1));
   }
@@ -152,12 +166,13 @@ class EnvParser {
     rest_.remove_prefix(1);
     skip(kBlanks);
     const std::string_view after = take_until("\r\n");
-    if (after.empty() || after.starts_with('#')) return out;
+    if (after.starts_with('#')) comment_size_ = after.size();
+    if (after.size() == comment_size_) return out;
     // A shell joins the parts of "$HOME"/bin. On a later line, the likely cause is a missing quote.
     if (!lenient() || position().line != start.line)
       return error_at(start, "text follows the closing quote of this value");
-    continued_ = after.ends_with('\\');
-    if (file_ != nullptr) file_->keeps_lines |= has_assignment(" " + std::string(after));
+    note_continuation(after);
+    further_names_ = assigned_in(" " + std::string(after));
     return out.append(after);
   }
 
@@ -166,8 +181,10 @@ class EnvParser {
   PositionFinder positions_;
   TreeBuilder builder_;
   FlatFile* const file_;
-  std::size_t statement_end_ = 0;  // of the previous one
-  bool continued_ = false;         // the previous line ended in a backslash, which only some programs take literally
+  std::size_t statement_end_ = 0;           // of the previous one
+  std::vector<std::string> further_names_;  // on the line of the last value
+  std::size_t comment_size_ = 0;            // after the last value
+  std::size_t continued_line_ = 0;          // the previous line ended in a backslash, which only some programs keep
 };
 
 Result<Value> parse_env(std::string_view text, const DocumentLimits& limits) { return EnvParser(text, limits).parse(); }

@@ -78,7 +78,8 @@ Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, cons
   std::map<std::string_view, Setting> settings;
   const auto setting_of = [&](const Entry& entry) -> Setting& { return settings[lists.whole(entry.name)]; };
   const auto uses = [&](const FlatFile& file, const Entry& entry) {
-    return variables_in(variables != Variables::kNone ? text_between(file, entry.begin, entry.end) : "");
+    const std::string_view assignment = text_between(file, entry.begin, entry.end - entry.comment_size);
+    return variables_in(variables != Variables::kNone ? assignment : "");
   };
   for (const Entry& entry : upper.entries) {
     for (const std::string_view name : uses(upper, entry)) {
@@ -98,7 +99,8 @@ Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, cons
     own.first_use = std::string::npos;
   }
   // A shell may skip any line or assign more in it, so only the end of the file is certain to take effect.
-  const std::size_t start = lower.keeps_lines || lower.entries.empty() ? end : lower.entries.front().begin;
+  const bool keeps_lines = lower.keeps_lines || upper.keeps_lines;
+  const std::size_t start = keeps_lines || lower.entries.empty() ? end : lower.entries.front().begin;
   for (const Entry& entry : upper.entries) {
     Setting& own = setting_of(entry);
     const bool in_place = own.first != nullptr && !own.extended && !(own.needed && variables == Variables::kHoisted);
@@ -108,7 +110,7 @@ Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, cons
     const auto used = uses(upper, entry);
     for (const std::string_view name : used) at = std::max(at, settings[name].defined_at);
     if (at > own.first_use) {
-      const char* const cause = lower.keeps_lines                  ? "which has conditions or two assignments on a line"
+      const char* const cause = keeps_lines ? "because one of the files has conditions, or two assignments on a line"
                                 : own.last_read_at > own.first_use ? "because an earlier line uses its lower value"
                                                                    : "because it needs a later variable";
       return error_at({.origin = upper.statement.origin},
@@ -120,6 +122,7 @@ Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, cons
     for (const std::string_view name : used) settings[name].last_read_at = std::max(settings[name].last_read_at, at);
     insertions.emplace(at, &entry);
   }
+  if (keeps_lines) return whole_lines(lower.text.substr(0, end)) + whole_lines(upper.text) + lower.text.substr(end);
 
   std::string text;
   std::size_t copied = 0;
@@ -139,7 +142,7 @@ Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, cons
     text += text_between(lower, copied, offset);
   };
   for (const Entry& entry : lower.entries) {
-    if (lower.keeps_lines || !setting_of(entry).replaced()) continue;
+    if (!setting_of(entry).replaced()) continue;
     copy_until(entry.begin);
     text.erase(text.find_last_not_of(" \t") + 1);  // its indentation
     copied = next_line(lower, entry);

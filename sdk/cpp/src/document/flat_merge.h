@@ -15,15 +15,16 @@ struct FlatFile {
   struct Entry {
     std::string name = {};
     std::size_t begin = 0;
-    std::size_t name_begin = 0;  // after `export`
-    std::size_t end = 0;         // before the end of its last line
+    std::size_t name_begin = 0;    // after `export`
+    std::size_t end = 0;           // before the end of its last line
+    std::size_t comment_size = 0;  // at the end
   };
 
   std::string text = {};
   std::vector<Entry> entries = {};
   std::size_t separator = std::string::npos;  // the first "#---" of .properties, or a final "set +a" of .env
   Position statement = {};                    // the first line of a .env file that assigns no value; line 0 if none
-  bool keeps_lines = false;                   // it has a shell's conditions, or two assignments on a line
+  bool keeps_lines = false;                   // it has a shell's conditions, or two assignments on a (continued) line
 };
 
 Result<FlatFile> divide_env(std::string text);

@@ -129,8 +129,25 @@ TEST(MergeLayers, TheLinesOfAShellStayIntact) {
   EXPECT_EQ(merged_text(".env", "O=a,\\\nb=2,\\\nc=3", "D=4"), "O=a,\\\nb=2,\\\nc=3\nD=4\n");
 }
 
+// A shell reads the next line as part of the value, and a dotenv library as another variable.
+TEST(MergeLayers, ALineThatEndsInABackslashStaysWithTheNext) {
+  const std::string continued = "O=a=1,\\\nb=2\n";
+  EXPECT_EQ(merged_text(".env", continued + "X=1\n", "O=$O,c=3"), continued + "X=1\nO=$O,c=3\n");
+  EXPECT_EQ(merged_text(".env", continued, "b=3"), continued + "b=3\n");
+  EXPECT_EQ(merged_text(".env", "b=1\nO=\n", continued), "b=1\nO=\n" + continued);
+  EXPECT_EQ(merged_text(".env", "set -a\nX=1\nset +a\n", continued), "set -a\nX=1\n" + continued + "set +a\n");
+  EXPECT_EQ(merged_text(".env", "DIR=C:\\x\\\n\nA=1\nB=$A\n", "A=2"), "DIR=C:\\x\\\n\nA=2\nB=$A\n");
+}
+
+TEST(MergeLayers, ACommentUsesNoVariable) {
+  EXPECT_EQ(merged_text(".env", "HOST=a\nURL=$HOST\n", "PORT=1 # on $HOST\nQ='1' # $HOST\nHOST=b"),
+            "HOST=b\nURL=$HOST\nPORT=1 # on $HOST\nQ='1' # $HOST\n");
+}
+
 TEST(MergeLayers, AnotherAssignmentOnTheSameLineIsKept) {
-  EXPECT_EQ(merged_text(".env", "export A=1 B=2\n", "A=3"), "export A=1 B=2\nexport A=3\n");
+  EXPECT_EQ(merged_text(".env", "export A=1 B=2\n", "A=3"), "export A=1 B=2\nA=3\n");
+  EXPECT_EQ(merged_text(".env", "A=0\nB=0\n", "export A=1 B=2"), "A=0\nB=0\nexport A=1 B=2\n");
+  EXPECT_THAT(error_of(merged({{".env", "B=0\nC=$B"}}, {{".env", "export A=1 B=2"}})), HasSubstr("B cannot be set"));
   EXPECT_EQ(merged_text(".env", "A='1' B=2\n", "A=3"), "A='1' B=2\nA=3\n");
   EXPECT_EQ(merged_text(".env", "export A=1 B=2\nC=$B\n", "D=3"), "export A=1 B=2\nC=$B\nD=3\n");
   EXPECT_THAT(error_of(merged({{".env", "export A=1 B=2\nC=$B"}}, {{".env", "B=3"}})), HasSubstr("B cannot be set"));
