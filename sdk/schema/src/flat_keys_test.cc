@@ -90,6 +90,12 @@ TEST(FlatKeys, IndexesInBracketsFormAList) {
             "fits");
 }
 
+TEST(FlatKeys, IndexesInBracketsNeedNoTypeInTheSchema) {
+  for (const std::string type : {"", R"("type": ["object", "array"],)"})
+    EXPECT_EQ(both(for_a("{" + type + R"("items": {"maximum": 9}})"), {{"a[0]", "10"}}), "a.0: 10 is more than 9");
+  EXPECT_EQ(both(R"({"required": ["a"]})", {{"a[0].host", "x"}}), "fits");
+}
+
 TEST(Reloader, AcceptsTheListsThatIndexesFormWhenPublished) {
   const char* rules = R"({"required": ["a"], "properties": {"a": {"type": "array", "items": {"maximum": 9}}}})";
   EXPECT_EQ(both(rules, {{"a.0", "1"}, {"a.1", "2"}}), "fits");

@@ -15,7 +15,9 @@ std::optional<Value> Interpreter::typed(CheckMode mode, const Value& schema, con
     return flat_text(stack_.applied(), evaluation_.keyword(schema, "type") != nullptr, value);
   }
   if (evaluation_.mode() == CheckMode::kTyped || !value.is(Value::Kind::kMapping)) return std::nullopt;
-  const bool list = (allowed_types(stack_.applied(), expectations_) & (kArrayType | kObjectType)) == kArrayType;
+  const TypeSet types = allowed_types(stack_.applied(), expectations_);
+  const bool brackets = !value.members.empty() && value.members.front().first.starts_with('[');
+  const bool list = (types & kArrayType) != 0 && (brackets || (types & kObjectType) == 0);
   if (!list || !evaluation_.spend(kRoundsOfSorting * work_to_compare(value))) return std::nullopt;
   return indexed_list(value, evaluation_.mode());
 }

@@ -99,7 +99,8 @@ class Regrouper {
           declared_.contains(parent) && schemas_for(evaluation_, {{&schema_}}, {.name = parent}).empty();
       return (types & kArrayType) != 0 && item_of(rest, only_required ? CheckMode::kFlat : evaluation_.mode());
     }
-    if (name[parent.size()] == '[') return false;
+    if (name[parent.size()] == '[')
+      return named && (types & kArrayType) != 0 && item_of(rest, CheckMode::kCoercing) && has_first_item(parent);
     if (named) {
       const Value* present = mapping_.find(parent);
       const bool taken = present != nullptr && (type_of(*present) & (kObjectType | kNullType)) == 0;
@@ -113,6 +114,13 @@ class Regrouper {
     if (!value.is(Value::Kind::kMapping) && (mentions(rules, rest) || mentions(rules, first_part(rest)))) return true;
     const AppliedSchemas undivided = rules_for_entry(name);
     return std::ranges::all_of(undivided, [](const AppliedSchema& rule) { return rule.schema->members.empty(); });
+  }
+
+  // Without it, as in errors[404], the numbers are the keys of a map.
+  bool has_first_item(std::string_view list) const {
+    const std::string first = std::string(list) + "[0]";
+    const auto found = std::ranges::lower_bound(mapping_.members, first, {}, &Value::Member::first);
+    return found != mapping_.members.end() && found->first.starts_with(first);
   }
 
   AppliedSchemas rules_for_entry(std::string_view name) {
