@@ -106,6 +106,7 @@ conclave::Result<bool> FileSync::update(const SyncFiles& files, conclave::Revisi
     if (!restored && stays) directory_->show(files);
     suspect = restored && !untouched;
   }
+  if (!accepted_) directory_->remove_old_secrets();  // no commit may ever follow
   return reject(Failure(Exit::kError, loaded.error().message), retries_.record_failure(files, suspect));
 }
 

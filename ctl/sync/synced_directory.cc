@@ -263,8 +263,7 @@ void SyncedDirectory::mark_decrypted() const {
     state_.create_file(kDecryptedMarker, "", file_mode_);
 }
 
-void SyncedDirectory::commit(bool is_plain) {
-  accept();
+void SyncedDirectory::remove_old_secrets() const {
   const auto current = state_.link_target(kCurrentGeneration);
   const SyncFiles files = read_generation(current);
   const auto is_gone = [&files](const auto& file) { return !files.contains(file.first); };
@@ -273,7 +272,12 @@ void SyncedDirectory::commit(bool is_plain) {
     if (other != current && (was_decrypted || std::ranges::any_of(read_generation(other), is_gone)))
       state_.remove(other);
   }
-  if (is_plain && was_decrypted) state_.remove(kDecryptedMarker);
+}
+
+void SyncedDirectory::commit(bool is_plain) {
+  accept();
+  remove_old_secrets();
+  if (is_plain && state_.entry(kDecryptedMarker) != Directory::Entry::kMissing) state_.remove(kDecryptedMarker);
   state_.remove(kPendingMarker);
   state_.sync();
 }

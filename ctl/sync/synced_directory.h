@@ -50,9 +50,10 @@ class SyncedDirectory {
   // programs that are still reading it.
   void show(const SyncFiles& files);
   void accept();  // makes the visible files the accepted ones
-  // accept(), and the files are no longer pending. Deletes the previous generation if it may hold a removed secret: if
-  // it has a file that is gone, or after mark_decrypted() in any case, because a secret can be part of a merged
-  // document. `is_plain`: the visible files are known to hold no secret, which ends that mark.
+  // Deletes the previous generation if it may hold a removed secret: if it has a file that is gone, or after
+  // mark_decrypted() in any case, because a secret can be part of a merged document.
+  void remove_old_secrets() const;
+  // Both of these, and the files are no longer pending. `is_plain`: they hold no secret, which ends the mark.
   void commit(bool is_plain);
   // Returns to the accepted files or, if there are none, to those before show(). Returns false if there were none.
   bool roll_back();

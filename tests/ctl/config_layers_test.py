@@ -158,6 +158,14 @@ class Sync(SyncCase):
         self.once(*self.options[:2])
         self.assertEqual([copy.read_text() for copy in self.dir.glob(".conclave/files-*/app.yaml")], ["host: a\npool: 2\n"])
 
+    def test_a_secret_leaves_no_copy_while_the_command_has_never_succeeded(self):
+        self.store({"tls/key.age": None})
+        self.log_until(self.follow(*self.options, "--exec", "false"), "status 1")
+        self.assertIn(SECRET, self.files()["app.yaml"])
+        self.store({"app.yaml.age": None})
+        self.wait_for(lambda: [copy.read_text() for copy in self.dir.glob(".conclave/files-*/app.yaml")] == ["host: a\npool: 2\n"],
+                      "the removal of every copy of the secret")
+
     def test_a_rejected_first_release_is_aborted_for_a_waiting_instance(self):
         self.ctl("del", self.prefix, "--prefix")
         self.follow("--exec", "false")
