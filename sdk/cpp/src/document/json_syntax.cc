@@ -82,7 +82,13 @@ class JsonParser {
     return true;
   }
   bool parse_error(std::size_t /*offset*/, const std::string& /*token*/, const std::exception& error) {
-    return keep(fail(builder_.with_path(error_at(position(), "not JSON: " + json_error_cause(error.what())).value())));
+    const std::string_view read = text_.substr(0, consumed_);
+    const bool closes = read.size() > 1 && (read.ends_with('}') || read.ends_with(']'));
+    const std::size_t before = closes ? read.find_last_not_of(kWhiteSpace, read.size() - 2) : read.npos;
+    const ErrorText cause = before != read.npos && read[before] == ','
+                                ? ErrorText("remove the comma after the last item")
+                                : json_error_cause(error.what());
+    return keep(fail(builder_.with_path(error_at(position(), "not JSON: " + cause).value())));
   }
 
  private:
