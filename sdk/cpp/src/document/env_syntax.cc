@@ -22,11 +22,15 @@ bool is_shell_word(std::string_view word) {
 // The further names that a shell would assign in the unquoted rest of a line.
 std::vector<std::string> assigned_in(std::string_view rest) {
   std::vector<std::string> names;
-  for (std::size_t equals = rest.find('='); equals != rest.npos; equals = rest.find('=', equals + 1)) {
-    std::size_t begin = equals;
+  rest = rest.substr(0, rest.find(" #"));
+  std::size_t outside = 0;  // the names before the last parenthesis; $(grep A= file) assigns nothing
+  for (std::size_t at = rest.find_first_of("=()"); at != rest.npos; at = rest.find_first_of("=()", at + 1)) {
+    if (rest[at] == '(') outside = names.size();
+    if (rest[at] == ')') names.resize(outside);
+    std::size_t begin = at;
     while (begin > 0 && (is_alphanumeric(rest[begin - 1]) || rest[begin - 1] == '_')) --begin;
-    if (begin > 0 && begin < equals && (rest[begin - 1] == ' ' || rest[begin - 1] == '\t'))
-      names.emplace_back(rest.substr(begin, equals - begin));
+    if (rest[at] == '=' && begin > 0 && begin < at && (rest[begin - 1] == ' ' || rest[begin - 1] == '\t'))
+      names.emplace_back(rest.substr(begin, at - begin));
   }
   return names;
 }
@@ -81,6 +85,12 @@ class EnvParser {
     if (line_end.ends_with('\\')) continued_line_ = position().line;
   }
 
+  void keep_lines(std::size_t end, Position cause) {
+    if (end <= file_->kept_end) return;
+    file_->kept_end = end;
+    file_->kept_line = cause.line;
+  }
+
   Status entry() {
     const Position start = position();
     const std::size_t begin = offset();
@@ -90,7 +100,7 @@ class EnvParser {
     if (exported) name = take_name();
     const auto continued_line = std::exchange(continued_line_, 0);
     const bool continues = continued_line != 0;
-    comment_size_ = 0;
+    literal_size_ = 0;
     const auto allowed = [](char c) { return is_alphanumeric(c) || c == '_' || c == '.' || c == '-'; };
     const bool plain_name = std::ranges::all_of(name, allowed);
     if (!name.empty() && next_is("=") && (plain_name || lenient())) {
@@ -104,14 +114,18 @@ class EnvParser {
       const std::string_view rest = take_until("\r\n");
       note_continuation(rest.empty() ? name : rest);
       if (file_ == nullptr) return {};
-      if (continues && !file_->entries.empty() && file_->entries.back().end == statement_end_) {
+      const bool extends = continues && !file_->entries.empty() && file_->entries.back().end == statement_end_;
+      if (extends) {
         file_->entries.back().end = offset();
-        file_->entries.back().comment_size = 0;
+        file_->entries.back().literal_size = 0;
       } else if (file_->statement.line == 0) {
         file_->statement = start;
       }
-      if (name == "set" && rest.starts_with("+a")) file_->separator = begin;
-      file_->keeps_lines |= name == "if" || name.starts_with('[');
+      if (name == "set" && rest.starts_with("+a")) {
+        file_->separator = begin;
+      } else if (continues ? !extends || file_->kept_end == statement_end_ : !inherited) {
+        keep_lines(name == "if" ? size_ : offset(), start);
+      }
       statement_end_ = offset();
       return {};
     }
@@ -122,10 +136,12 @@ class EnvParser {
     if (!value) return fail(std::move(value.error()));
     statement_end_ = offset();
     if (file_ != nullptr) {
-      file_->keeps_lines |= !further_names_.empty() || (continues && start.line == continued_line + 1);
-      file_->entries.push_back({std::string(name), begin, name_begin, offset(), comment_size_});
+      if (!further_names_.empty() || (continues && start.line == continued_line + 1)) keep_lines(offset(), start);
       for (std::string& further : std::exchange(further_names_, {}))
-        file_->entries.push_back({std::move(further), offset(), offset(), offset()});
+        file_->entries.push_back({std::move(further), begin, begin, begin});
+      const bool appends = name.ends_with('+');
+      file_->entries.push_back({std::string(name.substr(0, name.size() - (appends ? 1 : 0))), begin, name_begin,
+                                offset(), literal_size_, appends});
       file_->separator = std::string::npos;
     }
     builder_.key(std::string(name), start);
@@ -137,7 +153,7 @@ class EnvParser {
     const Position start = position();
     const std::string_view line = take_until("\r\n");
     std::string_view value = line.substr(0, std::min(line.find(" #"), line.find("\t#")));
-    comment_size_ = line.size() - value.size();
+    literal_size_ = line.size() - value.size();
     if (!lenient() && value.find("${") != value.npos) return error_at(start, kNoExpansion);
     note_continuation(value);
     if (exported) further_names_ = assigned_in(value);
@@ -150,6 +166,7 @@ class EnvParser {
     constexpr std::string_view kMeanings = "\n\r\t\"\\$";
     skip(kBlanks);
     const Position start = position();
+    const std::size_t begin = offset();
     const char delimiter = rest_.front();
     const bool literal = delimiter != '"';
     std::string out;
@@ -166,8 +183,11 @@ class EnvParser {
     rest_.remove_prefix(1);
     skip(kBlanks);
     const std::string_view after = take_until("\r\n");
-    if (after.starts_with('#')) comment_size_ = after.size();
-    if (after.size() == comment_size_) return out;
+    if (after.empty() || after.starts_with('#')) {
+      // python-dotenv expands ${NAME} in single quotes too.
+      literal_size_ = delimiter == '\'' && !out.contains("${") ? offset() - begin : after.size();
+      return out;
+    }
     // A shell joins the parts of "$HOME"/bin. On a later line, the likely cause is a missing quote.
     if (!lenient() || position().line != start.line)
       return error_at(start, "text follows the closing quote of this value");
@@ -183,7 +203,7 @@ class EnvParser {
   FlatFile* const file_;
   std::size_t statement_end_ = 0;           // of the previous one
   std::vector<std::string> further_names_;  // on the line of the last value
-  std::size_t comment_size_ = 0;            // after the last value
+  std::size_t literal_size_ = 0;            // at the end of that line
   std::size_t continued_line_ = 0;          // the previous line ended in a backslash, which only some programs keep
 };
 

@@ -29,14 +29,15 @@ std::string_view text_between(const FlatFile& file, std::size_t begin, std::size
   return std::string_view(file.text).substr(begin, end - begin);
 }
 
-std::size_t next_line(const FlatFile& file, const Entry& entry) {
-  return std::min(entry.end + (file.text.compare(entry.end, 2, "\r\n") == 0 ? 2 : 1), file.text.size());
+std::size_t next_line(const FlatFile& file, std::size_t end) {
+  return std::min(end + (file.text.compare(end, 2, "\r\n") == 0 ? 2 : 1), file.text.size());
 }
 
 // The names in $NAME and ${NAME}.
 std::vector<std::string_view> variables_in(std::string_view text) {
   std::vector<std::string_view> names;
   for (std::size_t at = text.find('$'); at != text.npos; at = text.find('$', at + 1)) {
+    if (at > 0 && text[at - 1] == '\\' && !text.substr(0, at).ends_with("\\\\")) continue;
     const std::string_view rest = text.substr(at + (text.substr(at).starts_with("${") ? 2 : 1));
     const auto end = std::ranges::find_if(rest, [](char c) { return !is_alphanumeric(c) && c != '_'; });
     if (end != rest.begin()) names.emplace_back(rest.begin(), end);
@@ -78,8 +79,10 @@ Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, cons
   std::map<std::string_view, Setting> settings;
   const auto setting_of = [&](const Entry& entry) -> Setting& { return settings[lists.whole(entry.name)]; };
   const auto uses = [&](const FlatFile& file, const Entry& entry) {
-    const std::string_view assignment = text_between(file, entry.begin, entry.end - entry.comment_size);
-    return variables_in(variables != Variables::kNone ? assignment : "");
+    if (variables == Variables::kNone) return std::vector<std::string_view>();
+    auto names = variables_in(text_between(file, entry.begin, entry.end - entry.literal_size));
+    if (entry.appends) names.push_back(entry.name);
+    return names;
   };
   for (const Entry& entry : upper.entries) {
     for (const std::string_view name : uses(upper, entry)) {
@@ -93,14 +96,15 @@ Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, cons
     Setting& own = setting_of(entry);
     if (own.first == nullptr) own.first = &entry;
     if (own.replaced()) continue;
-    own.defined_at = next_line(lower, entry);
+    own.defined_at = next_line(lower, entry.end);
     for (const std::string_view name : uses(lower, entry))
       settings[name].first_use = std::min(settings[name].first_use, entry.begin);
     own.first_use = std::string::npos;
   }
-  // A shell may skip any line or assign more in it, so only the end of the file is certain to take effect.
-  const bool keeps_lines = lower.keeps_lines || upper.keeps_lines;
-  const std::size_t start = keeps_lines || lower.entries.empty() ? end : lower.entries.front().begin;
+  const bool keeps_upper = upper.kept_line != 0;
+  const std::size_t kept_end = lower.kept_line != 0 ? next_line(lower, lower.kept_end) : 0;
+  const std::size_t start =
+      keeps_upper || lower.entries.empty() ? end : std::max(lower.entries.front().begin, kept_end);
   for (const Entry& entry : upper.entries) {
     Setting& own = setting_of(entry);
     const bool in_place = own.first != nullptr && !own.extended && !(own.needed && variables == Variables::kHoisted);
@@ -110,19 +114,23 @@ Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, cons
     const auto used = uses(upper, entry);
     for (const std::string_view name : used) at = std::max(at, settings[name].defined_at);
     if (at > own.first_use) {
-      const char* const cause = keeps_lines ? "because one of the files has conditions, or two assignments on a line"
-                                : own.last_read_at > own.first_use ? "because an earlier line uses its lower value"
-                                                                   : "because it needs a later variable";
+      std::string cause =
+          own.last_read_at > own.first_use ? "an earlier line uses its lower value" : "it needs a later variable";
+      if (start > own.first_use) {
+        cause = "line " + std::to_string((keeps_upper ? upper : lower).kept_line) + " of the " +
+                (keeps_upper ? "upper" : "lower") +
+                " file has a shell command or two assignments, or follows a backslash";
+      }
       return error_at({.origin = upper.statement.origin},
                       printable(entry.name) + " cannot be set before its use in line " +
-                          std::to_string(PositionFinder(lower.text).at(own.first_use).line) + " of the lower file, " +
-                          cause);
+                          std::to_string(PositionFinder(lower.text).at(own.first_use).line) +
+                          " of the lower file, because " + cause);
     }
     own.defined_at = at;
     for (const std::string_view name : used) settings[name].last_read_at = std::max(settings[name].last_read_at, at);
     insertions.emplace(at, &entry);
   }
-  if (keeps_lines) return whole_lines(lower.text.substr(0, end)) + whole_lines(upper.text) + lower.text.substr(end);
+  if (keeps_upper) return whole_lines(lower.text.substr(0, end)) + whole_lines(upper.text) + lower.text.substr(end);
 
   std::string text;
   std::size_t copied = 0;
@@ -134,7 +142,7 @@ Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, cons
       const Entry& entry = *next->second;
       const Entry* const first = setting_of(entry).first;
       const Entry& keyword = first != nullptr && first->begin != first->name_begin ? *first : entry;
-      if (copied == lower.text.size()) end_line(text);
+      if (copied == lower.text.size() || text.ends_with('\n')) end_line(text);
       text += text_between(&keyword == first ? lower : upper, keyword.begin, keyword.name_begin);
       text += text_between(upper, entry.name_begin, entry.end);
       end_line(text);
@@ -142,10 +150,10 @@ Result<std::string> replace_entries(const FlatFile& lower, std::size_t end, cons
     text += text_between(lower, copied, offset);
   };
   for (const Entry& entry : lower.entries) {
-    if (!setting_of(entry).replaced()) continue;
+    if (entry.begin < kept_end || !setting_of(entry).replaced()) continue;
     copy_until(entry.begin);
     text.erase(text.find_last_not_of(" \t") + 1);  // its indentation
-    copied = next_line(lower, entry);
+    copied = next_line(lower, entry.end);
   }
   copy_until(lower.text.size());
   return text;
@@ -164,7 +172,8 @@ Result<std::string> merge_env(const FlatFile& lower, const FlatFile& upper) {
   if (lower.entries.empty()) return whole_lines(lower.text) + upper.text;
   if (upper.statement.line != 0)
     return error_at(upper.statement, "only NAME=value lines can be merged into another file");
-  const std::size_t end = std::min(lower.keeps_lines ? std::string::npos : lower.separator, lower.text.size());
+  const std::size_t end =
+      lower.kept_end > lower.separator ? lower.text.size() : std::min(lower.separator, lower.text.size());
   auto text = replace_entries(lower, end, upper, Variables::kInPlace);
   return text ? std::move(text) : replace_entries(lower, end, upper, Variables::kHoisted);
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -12,19 +13,23 @@ namespace conclave::inline v1::internal::config {
 
 // A file as its lenient parser divides it. Offsets count bytes of `text`.
 struct FlatFile {
+  // The second name of `export A=1 B=2` has an entry without text.
   struct Entry {
     std::string name = {};
     std::size_t begin = 0;
     std::size_t name_begin = 0;    // after `export`
     std::size_t end = 0;           // before the end of its last line
-    std::size_t comment_size = 0;  // at the end
+    std::size_t literal_size = 0;  // of the comment or single-quoted value at its end
+    bool appends = false;          // NAME+=value
   };
 
   std::string text = {};
   std::vector<Entry> entries = {};
   std::size_t separator = std::string::npos;  // the first "#---" of .properties, or a final "set +a" of .env
   Position statement = {};                    // the first line of a .env file that assigns no value; line 0 if none
-  bool keeps_lines = false;                   // it has a shell's conditions, or two assignments on a (continued) line
+  // A shell may skip, join or use the lines up to this offset, so a merge neither changes them nor inserts among them.
+  std::size_t kept_end = 0;
+  std::uint32_t kept_line = 0;  // the cause of that; 0 if none
 };
 
 Result<FlatFile> divide_env(std::string text);

@@ -49,11 +49,32 @@ Result<FlatFile> divide_source(const DocumentFormat& format, const Source& sourc
   return file;
 }
 
+// A program reads a file in one encoding, so it would corrupt some values of a mixture.
+class EncodingCheck {
+ public:
+  Status add(const FlatFile& file) {
+    std::string entries;
+    for (const FlatFile::Entry& entry : file.entries) entries.append(file.text, entry.begin, entry.end - entry.begin);
+    if (std::ranges::any_of(entries, [](unsigned char c) { return c >= 0x80; }))
+      (is_eight_bit_text(entries) ? eight_bit_ : unicode_) = file.statement.origin;
+    if (eight_bit_ == nullptr || unicode_ == nullptr) return {};
+    return error_at({.origin = eight_bit_},
+                    "the file is not UTF-8, so it cannot be merged with the non-ASCII text of " + key_of(*unicode_) +
+                        "; save both in the same encoding");
+  }
+
+ private:
+  const Origin* eight_bit_ = nullptr;
+  const Origin* unicode_ = nullptr;
+};
+
 Result<std::string> merge_flat(const DocumentFormat& format, const std::vector<Source>& sources) {
   Result<std::string> text;
+  EncodingCheck encodings;
   for (const Source& source : sources) {
     const auto upper = divide_source(format, source);
     if (!upper) return fail(upper.error());
+    if (auto same = encodings.add(*upper); !same) return fail(same.error());
     const auto lower = divide(format, std::move(*text));
     if (!lower) return fail(lower.error());
     if (&source == &sources.front()) {
@@ -78,7 +99,9 @@ std::vector<std::string> without_overridden(const DocumentFormat& format, const 
         if (file.text[at] != '\r' && file.text[at] != '\n') file.text[at] = '#';
       }
     }
-    for (const FlatFile::Entry& entry : file.entries) overridden.insert(entry.name);
+    for (const FlatFile::Entry& entry : file.entries) {
+      if (entry.begin != entry.end) overridden.insert(entry.name);
+    }
     texts[i] = std::move(file.text);
   }
   return texts;
@@ -101,14 +124,17 @@ void collect_conditions(const Value& value, const std::string& path, std::map<st
   }
 }
 
-// Otherwise the lower settings would vanish from all other profiles.
+// Otherwise the lower settings would vanish from their profiles.
 Status check_adds_no_condition(const Value& lower, const Value& upper) {
   std::map<std::string, const Value*> old_conditions;
   std::map<std::string, const Value*> new_conditions;
   collect_conditions(lower, "", old_conditions);
   collect_conditions(upper, "", new_conditions);
   for (const auto& [name, value] : new_conditions) {
-    if (old_conditions.contains(name)) continue;
+    const auto old = old_conditions.find(name);
+    if (old != old_conditions.end() && old->second->text == value->text &&
+        std::ranges::equal(old->second->items, value->items, {}, &Value::text, &Value::text))
+      continue;
     return error_at(value->position, printable(name) + " would also apply to the settings of " +
                                          key_of(*lower.position.origin) + "; use another file name");
   }

@@ -125,32 +125,59 @@ TEST(MergeLayers, TheLinesOfAShellStayIntact) {
   EXPECT_EQ(merged_text(".env", "set -a\nA=1\nset +a\n", "B=2"), "set -a\nA=1\nB=2\nset +a\n");
   const std::string branch = "if [ -n \"$DEV\" ]; then\n  LEVEL=debug\nfi\n";
   EXPECT_EQ(merged_text(".env", branch, "LEVEL=warn"), branch + "LEVEL=warn\n");
-  EXPECT_THAT(error_of(merged({{".env", branch + "A=$LEVEL"}}, {{".env", "LEVEL=warn"}})), HasSubstr("has conditions"));
+  EXPECT_THAT(error_of(merged({{".env", branch + "A=$LEVEL"}}, {{".env", "LEVEL=warn"}})),
+              HasSubstr("line 1 of the lower file has a shell command"));
   EXPECT_EQ(merged_text(".env", "O=a,\\\nb=2,\\\nc=3", "D=4"), "O=a,\\\nb=2,\\\nc=3\nD=4\n");
 }
 
 // A shell reads the next line as part of the value, and a dotenv library as another variable.
 TEST(MergeLayers, ALineThatEndsInABackslashStaysWithTheNext) {
   const std::string continued = "O=a=1,\\\nb=2\n";
-  EXPECT_EQ(merged_text(".env", continued + "X=1\n", "O=$O,c=3"), continued + "X=1\nO=$O,c=3\n");
+  EXPECT_EQ(merged_text(".env", continued + "X=1\n", "O=$O,c=3"), continued + "O=$O,c=3\nX=1\n");
   EXPECT_EQ(merged_text(".env", continued, "b=3"), continued + "b=3\n");
   EXPECT_EQ(merged_text(".env", "b=1\nO=\n", continued), "b=1\nO=\n" + continued);
   EXPECT_EQ(merged_text(".env", "set -a\nX=1\nset +a\n", continued), "set -a\nX=1\n" + continued + "set +a\n");
   EXPECT_EQ(merged_text(".env", "DIR=C:\\x\\\n\nA=1\nB=$A\n", "A=2"), "DIR=C:\\x\\\n\nA=2\nB=$A\n");
 }
 
-TEST(MergeLayers, ACommentUsesNoVariable) {
+TEST(MergeLayers, AnOverrideFollowsTheCommandsOfAShell) {
+  EXPECT_EQ(merged_text(".env", "P=/bin\nsource ./local\n", "P=$P:$ROOT"), "P=/bin\nsource ./local\nP=$P:$ROOT\n");
+  EXPECT_EQ(merged_text(".env", "B=1\n. ./local\nC=$B\n", "B=2"), "B=1\n. ./local\nB=2\nC=$B\n");
+  EXPECT_EQ(merged_text(".env", "A=1\nunset P", "P=p\nU=$P"), "A=1\nunset P\nP=p\nU=$P\n");
+  EXPECT_EQ(merged_text(".env", "A=1\nset -a\nB=1\nset +a\n", "H=h\nU=$H"), "A=1\nset -a\nH=h\nB=1\nU=$H\nset +a\n");
+  EXPECT_EQ(merged_text(".env", "D=C:\\x\\\nPW=\nU=$PW\n", "PW=x"), "D=C:\\x\\\nPW=\nPW=x\nU=$PW\n");
+}
+
+TEST(MergeLayers, AnAppendingAssignmentExtendsTheValue) {
+  EXPECT_EQ(merged_text(".env", "O=a\nO+=b\n", "O=x"), "O=x\n");
+  EXPECT_EQ(merged_text(".env", "O=a\nO+=b\n", "O+=c"), "O=a\nO+=b\nO+=c\n");
+}
+
+TEST(MergeLayers, ValuesInTwoEncodingsAreRefused) {
+  for (const std::string name : {"a.properties", ".env"}) {
+    EXPECT_THAT(error_of(merged({{name, "a=Caf\xE9"}}, {{name, "b=Zo\xC3\xAB"}})),
+                AllOf(HasSubstr("is not UTF-8"), HasSubstr("orders/" + name)));
+    EXPECT_THAT(error_of(merged({{name, "b=Zo\xC3\xAB"}}, {{name, "a=Caf\xE9"}})), StartsWith("orders/" + name));
+    EXPECT_EQ(merged_text(name, "a=Caf\xE9\n", "b=Zo\xEB\n"), "a=Caf\xE9\nb=Zo\xEB\n");
+  }
+}
+
+TEST(MergeLayers, LiteralTextUsesNoVariable) {
+  EXPECT_EQ(merged_text(".env", "H=a\nU=$H\n", "F='$H'\nP=a\\$H\nH=b"), "H=b\nU=$H\nF='$H'\nP=a\\$H\n");
   EXPECT_EQ(merged_text(".env", "HOST=a\nURL=$HOST\n", "PORT=1 # on $HOST\nQ='1' # $HOST\nHOST=b"),
             "HOST=b\nURL=$HOST\nPORT=1 # on $HOST\nQ='1' # $HOST\n");
 }
 
 TEST(MergeLayers, AnotherAssignmentOnTheSameLineIsKept) {
-  EXPECT_EQ(merged_text(".env", "export A=1 B=2\n", "A=3"), "export A=1 B=2\nA=3\n");
+  EXPECT_EQ(merged_text(".env", "export A=1 B=2\n", "A=3"), "export A=1 B=2\nexport A=3\n");
   EXPECT_EQ(merged_text(".env", "A=0\nB=0\n", "export A=1 B=2"), "A=0\nB=0\nexport A=1 B=2\n");
   EXPECT_THAT(error_of(merged({{".env", "B=0\nC=$B"}}, {{".env", "export A=1 B=2"}})), HasSubstr("B cannot be set"));
   EXPECT_EQ(merged_text(".env", "A='1' B=2\n", "A=3"), "A='1' B=2\nA=3\n");
   EXPECT_EQ(merged_text(".env", "export A=1 B=2\nC=$B\n", "D=3"), "export A=1 B=2\nC=$B\nD=3\n");
-  EXPECT_THAT(error_of(merged({{".env", "export A=1 B=2\nC=$B"}}, {{".env", "B=3"}})), HasSubstr("B cannot be set"));
+  EXPECT_EQ(merged_text(".env", "export A=1 B=2\nC=$B\n", "B=3"), "export A=1 B=2\nB=3\nC=$B\n");
+  EXPECT_EQ(merged_text(".env", "A=1\nB=$A\nexport T=$(grep T= f)\nP=\"$H\"/bin # x=1\n", "A=2"),
+            "A=2\nB=$A\nexport T=$(grep T= f)\nP=\"$H\"/bin # x=1\n");
+  EXPECT_EQ(bound(as_env, ".env", "B=5", "export A=1 B=2"), (Values{{"A", "1 B=2"}, {"B", "5"}}));
   EXPECT_EQ(merged_text(".env", "A=-Da=1 -Db=2\nB=host=a port=1 \nC=$B\n", "A=3\nB=4"), "A=3\nB=4\nC=$B\n");
 }
 
@@ -160,6 +187,8 @@ TEST(MergeLayers, AProfileDoesNotSpreadToALowerDocument) {
     EXPECT_THAT(error_of(merged({{"a.yaml", "pool: 1"}}, {{"a.yaml", upper}})),
                 AllOf(StartsWith("orders/a.yaml"), HasSubstr("spring.config.activate.on-profile would also apply")));
     EXPECT_EQ(merged_text("a.yaml", nested, upper), nested);
+    EXPECT_THAT(error_of(merged({{"a.yaml", "spring.config.activate.on-profile: prod"}}, {{"a.yaml", upper}})),
+                HasSubstr("would also apply"));
   }
   EXPECT_EQ(merged_text("a.yaml", nested, "pool: 2"), nested + "pool: 2\n");
   EXPECT_EQ(merged_text("a.yaml", "a: 1", "spring.profiles: {active: dev}"), "a: 1\nspring.profiles:\n  active: dev\n");
