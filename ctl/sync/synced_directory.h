@@ -53,7 +53,8 @@ class SyncedDirectory {
   // Deletes the previous generation if it may hold a removed secret: if it has a file that is gone, or after
   // mark_decrypted() in any case, because a secret can be part of a merged document.
   void remove_old_secrets() const;
-  // Both of these, and the files are no longer pending. `is_plain`: they hold no secret, which ends the mark.
+  // accept() and remove_old_secrets(); the files are then no longer pending. `is_plain`: they are known to hold no
+  // secret, which ends the mark.
   void commit(bool is_plain);
   // Returns to the accepted files or, if there are none, to those before show(). Returns false if there were none.
   bool roll_back();
