@@ -88,7 +88,8 @@ class Libyaml {
   void explain(bool in_long_text) {
     problem_ = parser_.problem != nullptr ? parser_.problem : "out of memory";
     const std::string_view context = parser_.context != nullptr ? parser_.context : "";
-    const std::string expected = "; expected \"name: value\", with a space after the colon";
+    std::string expected = "; expected \"name: value\", with a space after the colon";
+    if (std::string_view(text_).contains(":\u00A0")) expected += " instead of a no-break space (U+00A0)";
     const yaml_mark_t last_event = std::exchange(mark_, parser_.problem_mark);
     if (parser_.error == YAML_READER_ERROR) {
       const std::string_view before = std::string_view(text_).substr(0, parser_.problem_offset);

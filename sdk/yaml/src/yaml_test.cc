@@ -134,6 +134,7 @@ TEST(Yaml, RejectsMistakesWithTheirLine) {
   EXPECT_THAT(why("a: 1\nhost: 'db1\n  more\n"), AllOf(StartsWith("line 2, "), HasSubstr("closing quote")));
   EXPECT_THAT(why("host: a\nworkers:8\n"), AllOf(StartsWith("line 2, "), HasSubstr("name: value")));
   EXPECT_THAT(why("workers:8\nhost: a\n"), AllOf(StartsWith("line 1, "), HasSubstr("name: value")));
+  EXPECT_THAT(why("workers:\u00A08\nhost: a\n"), HasSubstr("instead of a no-break space"));
   EXPECT_THAT(why("a: [1"), EndsWith("expected ',' or ']' while parsing a flow sequence that starts in line 1 (in a)"));
   EXPECT_THAT(why("a: [1, 2\nb: 3\nc: 4\n"), AllOf(StartsWith("line 2, "), EndsWith("starts in line 1 (in a)")));
   EXPECT_THAT(why("a:\n\tb: 1\n"), AllOf(StartsWith("line 2, "), HasSubstr("tab character")));
