@@ -94,6 +94,7 @@ TEST(FlatKeys, IndexesInBracketsNeedNoTypeInTheSchema) {
   for (const std::string type : {"", R"("type": ["object", "array"],)"})
     EXPECT_EQ(both(for_a("{" + type + R"("items": {"maximum": 9}})"), {{"a[0]", "10"}}), "a.0: 10 is more than 9");
   EXPECT_EQ(both(R"({"required": ["a"]})", {{"a[0].host", "x"}}), "fits");
+  EXPECT_EQ(both(R"({"additionalProperties": {"items": {"maximum": 9}}})", {{"a[0]", "10"}}), "a.0: 10 is more than 9");
 }
 
 TEST(Reloader, AcceptsTheListsThatIndexesFormWhenPublished) {

@@ -88,10 +88,12 @@ class Regrouper {
         named ? schemas_for(evaluation_, stack_.applied(), {.name = parent}) : rules_for_entry(parent);
     TypeSet types = kAnyType;
     bool describes_object = false;
+    bool has_items = false;
     for (const AppliedSchema& rule : rules) {
       const Expectation& expected = expectations_.of(*rule.schema);
       types &= expected.types;
       describes_object |= expected.describes_object;
+      has_items |= evaluation_.keyword(*rule.schema, "items") != nullptr;
     }
     if (types != 0 && (types & kObjectType) == 0) {
       // Coercion forms no list from indexes without brackets, but they do satisfy a subschema that only requires it.
@@ -99,8 +101,10 @@ class Regrouper {
           declared_.contains(parent) && schemas_for(evaluation_, {{&schema_}}, {.name = parent}).empty();
       return (types & kArrayType) != 0 && item_of(rest, only_required ? CheckMode::kFlat : evaluation_.mode());
     }
-    if (name[parent.size()] == '[')
-      return named && (types & kArrayType) != 0 && item_of(rest, CheckMode::kCoercing) && has_first_item(parent);
+    if (name[parent.size()] == '[') {
+      const bool may_be_list = (named || has_items || types != kAnyType) && (types & kArrayType) != 0;
+      return may_be_list && item_of(rest, CheckMode::kCoercing) && has_first_item(parent);
+    }
     if (named) {
       const Value* present = mapping_.find(parent);
       const bool taken = present != nullptr && (type_of(*present) & (kObjectType | kNullType)) == 0;
