@@ -33,6 +33,7 @@ TEST(JsonDocument, GivesEachValueItsName) {
 TEST(JsonDocument, RejectsMistakesWithTheirLine) {
   EXPECT_EQ(error_of(read_json("{\r\n\"a\": 1,\r\n}")),
             "line 3, column 1: not JSON: remove the comma after the last item");
+  EXPECT_THAT(error_of(read_json(R"({"a":"x,])")), HasSubstr("missing closing quote"));
   EXPECT_THAT(error_of(read_json(R"({"db":"mysql"},)")), StartsWith("line 1, column 15: not JSON: "));
   EXPECT_EQ(error_of(read_json(R"({"pool": {"on": True}})")),
             "line 1, column 17: not JSON: invalid literal (in pool.on)");

@@ -83,11 +83,12 @@ class JsonParser {
   }
   bool parse_error(std::size_t /*offset*/, const std::string& /*token*/, const std::exception& error) {
     const std::string_view read = text_.substr(0, consumed_);
-    const bool closes = read.size() > 1 && (read.ends_with('}') || read.ends_with(']'));
+    const std::string_view what = error.what();
+    const bool closes = read.size() > 1 && (what.contains("- unexpected '}'") || what.contains("- unexpected ']'"));
     const std::size_t before = closes ? read.find_last_not_of(kWhiteSpace, read.size() - 2) : read.npos;
     const ErrorText cause = before != read.npos && read[before] == ','
                                 ? ErrorText("remove the comma after the last item")
-                                : json_error_cause(error.what());
+                                : json_error_cause(what);
     return keep(fail(builder_.with_path(error_at(position(), "not JSON: " + cause).value())));
   }
 
