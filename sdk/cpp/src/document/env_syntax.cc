@@ -1,6 +1,7 @@
 // The .env format, as far as shells, Docker Compose and the dotenv libraries agree on it. Read leniently, it also has
 // the forms that only some of them accept.
 #include <algorithm>
+#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -85,10 +86,18 @@ class EnvParser {
     if (line_end.ends_with('\\')) continued_line_ = position().line;
   }
 
-  void keep_lines(std::size_t end, Position cause) {
-    if (end <= file_->kept_end) return;
-    file_->kept_end = end;
-    file_->kept_line = cause.line;
+  // Ends `entry` here. If it `continues` the previous one, the two become one.
+  void record(FlatFile::Entry entry, bool continues) {
+    if (continues) {
+      FlatFile::Entry& first = file_->entries.back();
+      if (!entry.name.empty()) first.further_names.push_back(std::move(entry.name));
+    } else {
+      file_->entries.push_back(std::move(entry));
+    }
+    FlatFile::Entry& whole = file_->entries.back();
+    whole.end = offset();
+    whole.literal_size = std::exchange(literal_size_, 0);
+    std::ranges::move(std::exchange(further_names_, {}), std::back_inserter(whole.further_names));
   }
 
   Status entry() {
@@ -99,8 +108,7 @@ class EnvParser {
     const std::size_t name_begin = exported ? offset() : begin;
     if (exported) name = take_name();
     const auto continued_line = std::exchange(continued_line_, 0);
-    const bool continues = continued_line != 0;
-    literal_size_ = 0;
+    const bool continues = continued_line != 0 && start.line == continued_line + 1;
     const auto allowed = [](char c) { return is_alphanumeric(c) || c == '_' || c == '.' || c == '-'; };
     const bool plain_name = std::ranges::all_of(name, allowed);
     if (!name.empty() && next_is("=") && (plain_name || lenient())) {
@@ -109,24 +117,18 @@ class EnvParser {
       name.remove_suffix(1);
     } else {
       const bool inherited = plain_name && !name.empty() && (exported || rest_.empty() || next_is("#\r\n"));
-      if (!lenient() || !(inherited || continues || is_shell_word(name)))
+      if (!lenient() || !(inherited || continued_line != 0 || is_shell_word(name)))
         return error_at(start, "expected NAME=value, but found " + (name.empty() ? "no name" : quote_value(name)));
       const std::string_view rest = take_until("\r\n");
       note_continuation(rest.empty() ? name : rest);
       if (file_ == nullptr) return {};
-      const bool extends = continues && !file_->entries.empty() && file_->entries.back().end == statement_end_;
-      if (extends) {
-        file_->entries.back().end = offset();
-        file_->entries.back().literal_size = 0;
-      } else if (file_->statement.line == 0) {
-        file_->statement = start;
-      }
-      if (name == "set" && rest.starts_with("+a")) {
-        file_->separator = begin;
-      } else if (continues ? !extends || file_->kept_end == statement_end_ : !inherited) {
-        keep_lines(name == "if" ? size_ : offset(), start);
-      }
-      statement_end_ = offset();
+      if (!continues && file_->statement.line == 0) file_->statement = start;
+      const bool branches = name == "if" || name == "fi" || name.starts_with('[');
+      file_->has_conditions |= branches;
+      if (branches) file_->separator = std::string::npos;
+      if (name == "set" && rest.starts_with("+a")) file_->separator = begin;
+      if (name == "declare" || name == "readonly") further_names_ = assigned_in(" " + std::string(rest));
+      if (continues || !inherited || continued_line_ != 0) record({.begin = begin, .name_begin = begin}, continues);
       return {};
     }
     const std::size_t first = rest_.find_first_not_of(kBlanks);
@@ -134,14 +136,10 @@ class EnvParser {
     const bool backticks = lenient() && opening == '`' && rest_.find('`', first + 1) != rest_.npos;
     auto value = opening == '"' || opening == '\'' || backticks ? quoted_value() : plain_value(exported);
     if (!value) return fail(std::move(value.error()));
-    statement_end_ = offset();
     if (file_ != nullptr) {
-      if (!further_names_.empty() || (continues && start.line == continued_line + 1)) keep_lines(offset(), start);
-      for (std::string& further : std::exchange(further_names_, {}))
-        file_->entries.push_back({std::move(further), begin, begin, begin});
       const bool appends = name.ends_with('+');
-      file_->entries.push_back({std::string(name.substr(0, name.size() - (appends ? 1 : 0))), begin, name_begin,
-                                offset(), literal_size_, appends});
+      const std::string assigned(name.substr(0, name.size() - (appends ? 1 : 0)));
+      record({.name = assigned, .begin = begin, .name_begin = name_begin, .appends = appends}, continues);
       file_->separator = std::string::npos;
     }
     builder_.key(std::string(name), start);
@@ -201,7 +199,6 @@ class EnvParser {
   PositionFinder positions_;
   TreeBuilder builder_;
   FlatFile* const file_;
-  std::size_t statement_end_ = 0;           // of the previous one
   std::vector<std::string> further_names_;  // on the line of the last value
   std::size_t literal_size_ = 0;            // at the end of that line
   std::size_t continued_line_ = 0;          // the previous line ended in a backslash, which only some programs keep

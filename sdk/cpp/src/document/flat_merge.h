@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -13,7 +12,7 @@ namespace conclave::inline v1::internal::config {
 
 // A file as its lenient parser divides it. Offsets count bytes of `text`.
 struct FlatFile {
-  // The second name of `export A=1 B=2` has an entry without text.
+  // An assignment, or a command of a shell, which has no name. It includes the lines that continue it.
   struct Entry {
     std::string name = {};
     std::size_t begin = 0;
@@ -21,15 +20,15 @@ struct FlatFile {
     std::size_t end = 0;           // before the end of its last line
     std::size_t literal_size = 0;  // of the comment or single-quoted value at its end
     bool appends = false;          // NAME+=value
+    // Only some programs see these assigned: B in `export A=1 B=2`, or on the line after a backslash.
+    std::vector<std::string> further_names = {};
   };
 
   std::string text = {};
   std::vector<Entry> entries = {};
   std::size_t separator = std::string::npos;  // the first "#---" of .properties, or a final "set +a" of .env
   Position statement = {};                    // the first line of a .env file that assigns no value; line 0 if none
-  // A shell may skip, join or use the lines up to this offset, so a merge neither changes them nor inserts among them.
-  std::size_t kept_end = 0;
-  std::uint32_t kept_line = 0;  // the cause of that; 0 if none
+  bool has_conditions = false;                // a shell may skip some lines
 };
 
 Result<FlatFile> divide_env(std::string text);

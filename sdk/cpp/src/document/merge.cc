@@ -38,7 +38,7 @@ Result<FlatFile> divide_source(const DocumentFormat& format, const Source& sourc
   if (!file) return from_origin(&source.origin, std::move(file.error()));
   file->statement.origin = &source.origin;
   // An 8-bit comment must not decide in which encoding the values of the other files are read.
-  if (is_eight_bit_text(source.text) && file->statement.line == 0) {
+  if (is_eight_bit_text(source.text)) {
     std::string plain = file->text;
     std::ranges::replace_if(
         plain, [](unsigned char c) { return c >= 0x80; }, '?');
@@ -94,14 +94,12 @@ std::vector<std::string> without_overridden(const DocumentFormat& format, const 
   for (std::size_t i = sources.size(); i-- > 0;) {
     auto file = divide_source(format, sources[i]).value_or(FlatFile{.text = sources[i].text});
     for (const FlatFile::Entry& entry : file.entries) {
-      if (!overridden.contains(entry.name)) continue;
+      if (!overridden.contains(entry.name) || !entry.further_names.empty()) continue;
       for (std::size_t at = entry.begin; at < entry.end; ++at) {
         if (file.text[at] != '\r' && file.text[at] != '\n') file.text[at] = '#';
       }
     }
-    for (const FlatFile::Entry& entry : file.entries) {
-      if (entry.begin != entry.end) overridden.insert(entry.name);
-    }
+    for (const FlatFile::Entry& entry : file.entries) overridden.insert(entry.name);
     texts[i] = std::move(file.text);
   }
   return texts;

@@ -95,6 +95,7 @@ TEST(MergeLayers, AVariableIsReplacedInPlace) {
 }
 
 TEST(MergeLayers, AVariableIsDefinedBeforeItsUse) {
+  EXPECT_EQ(merged_text(".env", "Z=x\n", "C=0\nA=1\nB=${A}"), "Z=x\nC=0\nA=1\nB=${A}\n");
   EXPECT_EQ(merged_text(".env", "URL=pg://app:$PW@db\n", "PW=x"), "PW=x\nURL=pg://app:$PW@db\n");
   EXPECT_EQ(merged_text(".env", "URL=\nZONE=eu\nDOMAIN=$ZONE.test\n", "HOST=db.$DOMAIN\nURL=pg://${HOST}"),
             "ZONE=eu\nDOMAIN=$ZONE.test\nHOST=db.$DOMAIN\nURL=pg://${HOST}\n");
@@ -104,10 +105,11 @@ TEST(MergeLayers, AVariableIsDefinedBeforeItsUse) {
 
 TEST(MergeLayers, AnOverrideSeesTheLatestValueOfWhatItUses) {
   EXPECT_EQ(merged_text(".env", "CMD=run\nO=a\nO=${O}b", "O=${O}c\nCMD=$O"), "O=a\nO=${O}b\nO=${O}c\nCMD=$O\n");
-  EXPECT_EQ(merged_text(".env", "A=1\nB=2\n", "T=$A\nA=$B\nB=$T"), "A=1\nT=$A\nB=2\nA=$B\nB=$T\n");
-  EXPECT_EQ(error_of(merged({{".env", "HOME=/a\nDATA=$HOME/b"}}, {{".env", "HOME=$DATA/c"}})),
-            "orders/.env: HOME cannot be set before its use in line 2 of the lower file, because it needs a later "
-            "variable");
+  EXPECT_EQ(merged_text(".env", "A=1\nB=2\n", "T=$A\nA=$B\nB=$T"), "A=1\nB=2\nT=$A\nA=$B\nB=$T\n");
+  EXPECT_EQ(
+      error_of(merged({{".env", "HOME=/a\nDATA=$HOME/b"}}, {{".env", "HOME=$DATA/c"}})),
+      "orders/.env: HOME cannot be set before its use in line 2 of the lower file, because it must follow a later "
+      "assignment");
 }
 
 TEST(MergeLayers, NoLowerLineSeesAnOverriddenValue) {
@@ -116,8 +118,9 @@ TEST(MergeLayers, NoLowerLineSeesAnOverriddenValue) {
       "orders/.env: PW cannot be set before its use in line 2 of the lower file, because an earlier line uses its "
       "lower value");
   const std::string java = "OPTS=-a\nRUN=$OPTS\nHEAP=1g\n";
-  EXPECT_THAT(error_of(merged({{".env", java}}, {{".env", "OPTS=$OPTS,$HEAP"}})), HasSubstr("needs a later variable"));
-  EXPECT_EQ(merged_text(".env", java, "HEAP=2g\nOPTS=$OPTS,$HEAP"), "HEAP=2g\nOPTS=-a\nOPTS=$OPTS,$HEAP\nRUN=$OPTS\n");
+  EXPECT_THAT(error_of(merged({{".env", java}}, {{".env", "OPTS=$OPTS,$HEAP"}})),
+              HasSubstr("must follow a later assignment"));
+  EXPECT_EQ(merged_text(".env", java, "HEAP=2g\nOPTS=$OPTS,$HEAP"), "OPTS=-a\nHEAP=2g\nOPTS=$OPTS,$HEAP\nRUN=$OPTS\n");
   EXPECT_EQ(merged_text(".env", "URL=\nCACHE=$URL\nPW=\n", "PW=x\nURL=app:$PW"), "PW=x\nURL=app:$PW\nCACHE=$URL\n");
 }
 
@@ -125,8 +128,7 @@ TEST(MergeLayers, TheLinesOfAShellStayIntact) {
   EXPECT_EQ(merged_text(".env", "set -a\nA=1\nset +a\n", "B=2"), "set -a\nA=1\nB=2\nset +a\n");
   const std::string branch = "if [ -n \"$DEV\" ]; then\n  LEVEL=debug\nfi\n";
   EXPECT_EQ(merged_text(".env", branch, "LEVEL=warn"), branch + "LEVEL=warn\n");
-  EXPECT_THAT(error_of(merged({{".env", branch + "A=$LEVEL"}}, {{".env", "LEVEL=warn"}})),
-              HasSubstr("line 1 of the lower file has a shell command"));
+  EXPECT_THAT(error_of(merged({{".env", branch + "A=$LEVEL"}}, {{".env", "LEVEL=warn"}})), HasSubstr("has conditions"));
   EXPECT_EQ(merged_text(".env", "O=a,\\\nb=2,\\\nc=3", "D=4"), "O=a,\\\nb=2,\\\nc=3\nD=4\n");
 }
 
@@ -134,18 +136,30 @@ TEST(MergeLayers, TheLinesOfAShellStayIntact) {
 TEST(MergeLayers, ALineThatEndsInABackslashStaysWithTheNext) {
   const std::string continued = "O=a=1,\\\nb=2\n";
   EXPECT_EQ(merged_text(".env", continued + "X=1\n", "O=$O,c=3"), continued + "O=$O,c=3\nX=1\n");
+  EXPECT_THAT(error_of(merged({{".env", "D=C:\\x\\\nL=${D}log"}}, {{".env", "D=y"}})), HasSubstr("D cannot be set"));
   EXPECT_EQ(merged_text(".env", continued, "b=3"), continued + "b=3\n");
-  EXPECT_EQ(merged_text(".env", "b=1\nO=\n", continued), "b=1\nO=\n" + continued);
+  EXPECT_EQ(merged_text(".env", "b=1\nO=\n", continued), "b=1\n" + continued);
   EXPECT_EQ(merged_text(".env", "set -a\nX=1\nset +a\n", continued), "set -a\nX=1\n" + continued + "set +a\n");
   EXPECT_EQ(merged_text(".env", "DIR=C:\\x\\\n\nA=1\nB=$A\n", "A=2"), "DIR=C:\\x\\\n\nA=2\nB=$A\n");
 }
 
 TEST(MergeLayers, AnOverrideFollowsTheCommandsOfAShell) {
   EXPECT_EQ(merged_text(".env", "P=/bin\nsource ./local\n", "P=$P:$ROOT"), "P=/bin\nsource ./local\nP=$P:$ROOT\n");
-  EXPECT_EQ(merged_text(".env", "B=1\n. ./local\nC=$B\n", "B=2"), "B=1\n. ./local\nB=2\nC=$B\n");
+  EXPECT_EQ(merged_text(".env", "set -a\nA=1\nset +a\nunset T\n", "B=2"), "set -a\nA=1\nB=2\nset +a\nunset T\n");
+  EXPECT_EQ(merged_text(".env", "X=1\n[ -n \"$C\" ] &&\nA=1\n", "X=2"), "X=1\n[ -n \"$C\" ] &&\nA=1\nX=2\n");
+  EXPECT_EQ(merged_text(".env", "declare -x A=1\nB=$A\n", "A=2"), "declare -x A=1\nA=2\nB=$A\n");
   EXPECT_EQ(merged_text(".env", "A=1\nunset P", "P=p\nU=$P"), "A=1\nunset P\nP=p\nU=$P\n");
-  EXPECT_EQ(merged_text(".env", "A=1\nset -a\nB=1\nset +a\n", "H=h\nU=$H"), "A=1\nset -a\nH=h\nB=1\nU=$H\nset +a\n");
+  EXPECT_EQ(merged_text(".env", "A=1\nset -a\nB=1\nset +a\n", "H=h\nU=$H"), "A=1\nset -a\nB=1\nH=h\nU=$H\nset +a\n");
   EXPECT_EQ(merged_text(".env", "D=C:\\x\\\nPW=\nU=$PW\n", "PW=x"), "D=C:\\x\\\nPW=\nPW=x\nU=$PW\n");
+}
+
+TEST(MergeLayers, AnOverridePrecedesTheCommandsThatUseIt) {
+  EXPECT_EQ(merged_text(".env", "S=dev\n. ./$S.env\n", "S=prod"), "S=prod\n. ./$S.env\n");
+  EXPECT_EQ(merged_text(".env", ". ./$S.env\nA=1\n", "S=prod"), "S=prod\n. ./$S.env\nA=1\n");
+  for (const std::string rest : {"D=C:\\x\\\nP=1\n", "unset T\n", "readonly H\n"})
+    EXPECT_EQ(merged_text(".env", "H=a\nU=$H\n" + rest, "H=b"), "H=b\nU=$H\n" + rest);
+  EXPECT_EQ(merged_text(".env", "H=a\nU=$H\n", "H=b\nD=C:\\x\\\nP=1"), "H=b\nU=$H\nD=C:\\x\\\nP=1\n");
+  EXPECT_EQ(merged_text(".env", "D=C:\\x\\\n\nsource ./local\n", "D=y"), "D=y\n\nsource ./local\n");
 }
 
 TEST(MergeLayers, AnAppendingAssignmentExtendsTheValue) {
@@ -160,6 +174,7 @@ TEST(MergeLayers, ValuesInTwoEncodingsAreRefused) {
     EXPECT_THAT(error_of(merged({{name, "b=Zo\xC3\xAB"}}, {{name, "a=Caf\xE9"}})), StartsWith("orders/" + name));
     EXPECT_EQ(merged_text(name, "a=Caf\xE9\n", "b=Zo\xEB\n"), "a=Caf\xE9\nb=Zo\xEB\n");
   }
+  EXPECT_EQ(merged_text(".env", "set -a\n# \xE9\nA=1\n", "B=\xC3\xAB"), "set -a\n# ?\nA=1\nB=\xC3\xAB\n");
 }
 
 TEST(MergeLayers, LiteralTextUsesNoVariable) {
@@ -170,8 +185,8 @@ TEST(MergeLayers, LiteralTextUsesNoVariable) {
 
 TEST(MergeLayers, AnotherAssignmentOnTheSameLineIsKept) {
   EXPECT_EQ(merged_text(".env", "export A=1 B=2\n", "A=3"), "export A=1 B=2\nexport A=3\n");
-  EXPECT_EQ(merged_text(".env", "A=0\nB=0\n", "export A=1 B=2"), "A=0\nB=0\nexport A=1 B=2\n");
-  EXPECT_THAT(error_of(merged({{".env", "B=0\nC=$B"}}, {{".env", "export A=1 B=2"}})), HasSubstr("B cannot be set"));
+  EXPECT_EQ(merged_text(".env", "A=0\nB=0\n", "export A=1 B=2"), "B=0\nexport A=1 B=2\n");
+  EXPECT_EQ(merged_text(".env", "B=0\nC=$B\n", "export A=1 B=2"), "B=0\nexport A=1 B=2\nC=$B\n");
   EXPECT_EQ(merged_text(".env", "A='1' B=2\n", "A=3"), "A='1' B=2\nA=3\n");
   EXPECT_EQ(merged_text(".env", "export A=1 B=2\nC=$B\n", "D=3"), "export A=1 B=2\nC=$B\nD=3\n");
   EXPECT_EQ(merged_text(".env", "export A=1 B=2\nC=$B\n", "B=3"), "export A=1 B=2\nB=3\nC=$B\n");
