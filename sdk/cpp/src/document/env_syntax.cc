@@ -136,13 +136,14 @@ class EnvParser {
     const bool backticks = lenient() && opening == '`' && rest_.find('`', first + 1) != rest_.npos;
     auto value = opening == '"' || opening == '\'' || backticks ? quoted_value() : plain_value(exported);
     if (!value) return fail(std::move(value.error()));
+    const bool appends = name.size() > 1 && name.ends_with('+');
+    const std::string assigned(name.substr(0, name.size() - (appends ? 1 : 0)));
+    if (appends) value->insert(0, "${" + assigned + "}");  // the same, in the form that other programs know
     if (file_ != nullptr) {
-      const bool appends = name.ends_with('+');
-      const std::string assigned(name.substr(0, name.size() - (appends ? 1 : 0)));
       record({.name = assigned, .begin = begin, .name_begin = name_begin, .appends = appends}, continues);
       file_->separator = std::string::npos;
     }
-    builder_.key(std::string(name), start);
+    builder_.key(assigned, start);
     return builder_.scalar(Value::Kind::kUntyped, std::move(*value), start);
   }
 

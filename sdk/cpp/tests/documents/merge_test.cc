@@ -165,6 +165,8 @@ TEST(MergeLayers, AnOverridePrecedesTheCommandsThatUseIt) {
 TEST(MergeLayers, AnAppendingAssignmentExtendsTheValue) {
   EXPECT_EQ(merged_text(".env", "O=a\nO+=b\n", "O=x"), "O=x\n");
   EXPECT_EQ(merged_text(".env", "O=a\nO+=b\n", "O+=c"), "O=a\nO+=b\nO+=c\n");
+  EXPECT_THAT(effective_values(*merged({{".env", "O=a\nO+=b\nP+=c"}}, {{".env", "O=x"}})),
+              ElementsAre(FieldsAre(".env", "O", "x", "orders/"), FieldsAre(".env", "P", "${P}c", "common/")));
 }
 
 TEST(MergeLayers, ValuesInTwoEncodingsAreRefused) {
