@@ -23,12 +23,13 @@ WriteQueue::Lane& WriteQueue::lane_of(const Write& write) {
 }
 
 // A write that fits only if those in flight turn out smaller, as conditional transactions may, waits for them.
+// The free space is read again here, because a write may have finished since Quota::admits().
 bool WriteQueue::reserve(Write& write, int64_t growth_bytes) {
   if (write.finished_) return true;
   Lane& lane = lane_of(write);
   const int64_t in_flight = lanes_[0].reserved_bytes + lanes_[1].reserved_bytes;
   if (lane.reserved_bytes >= window_bytes_) return false;
-  if (in_flight > 0 && in_flight + growth_bytes > parts_.quota.free_bytes()) return false;
+  if (in_flight + growth_bytes > parts_.quota.free_bytes()) return false;
   const int64_t margin = std::min(std::ssize(write.growth_.copied_keys) * kCopyMarginBytes, window_bytes_);
   write.reserved_bytes_ = growth_bytes + margin;
   lane.reserved_bytes += write.reserved_bytes_;
