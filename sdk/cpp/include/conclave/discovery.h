@@ -40,9 +40,12 @@ struct Instance {
   std::int64_t started_ms = 0;
   bool expiry_protected = false;  // it has expired, but stays listed for a while: see ExpiryProtection
   std::vector<std::string> tags = {};
+  bool health_unknown = false;  // it is expiry_protected, or no gateway runs its check
+  // It is not usable only because its health is unknown, while another instance in its list is known to be usable.
+  bool standby = false;
   std::string host_port() const;             // "10.0.0.7:8080", "[fd00::7]:8080"
   bool has_tag(std::string_view tag) const;  // ignores ASCII letter case
-  bool usable() const { return health.level != HealthLevel::kCritical && !draining && weight > 0; }
+  bool usable() const { return health.level != HealthLevel::kCritical && !draining && weight > 0 && !standby; }
 
   // Structured bindings cover the fields before `tags`.
   template <std::size_t Index>
@@ -101,7 +104,7 @@ class [[nodiscard]] Pick {
   ~Pick();
   const Instance& instance() const;
   // The call did not work; at most once effective. Three in a row keep the instance out for 10 s, never more than half
-  // of the list at once, apart from `expiry_protected` instances. A Pick destroyed without it was a success.
+  // of the list at once. A Pick destroyed without it was a success.
   void failed();
 
  private:
@@ -118,7 +121,7 @@ class [[nodiscard]] Pick {
 // After the view's own outage, expired instances of a list of any size stay until 20 s after it has reconnected, or
 // `keep_for` if that is shorter. A share of 1 turns both rules off.
 //
-// Each new instance displaces one protected instance as soon as it is usable.
+// A protected instance is picked only if no instance that matches the pick is known to be usable.
 struct ExpiryProtection {
   double share = 0.5;
   std::chrono::milliseconds keep_for = std::chrono::seconds(60);

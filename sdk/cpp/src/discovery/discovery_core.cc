@@ -52,6 +52,7 @@ std::shared_ptr<const InstanceList> apply_filter(const std::shared_ptr<const Ins
   if (std::ranges::none_of(all->instances, rejected)) return all;
   auto list = std::make_shared<InstanceList>(*all);
   std::erase_if(list->instances, rejected);
+  mark_standby(list->instances);
   return list;
 }
 

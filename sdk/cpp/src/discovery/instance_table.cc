@@ -13,15 +13,12 @@ constexpr std::size_t kToldMax = 1000;  // unreadable keys that are told of
 constexpr std::chrono::seconds kReplayedWithin{1};
 // protect() scans all expired records. With more than this, it runs once per list instead of once per event.
 constexpr std::size_t kGoneScannedMax = 256;
-constexpr std::ptrdiff_t kForgottenMax = 256;
-// Instances that register within this time of each other were started together, so neither succeeds the other.
-constexpr std::chrono::seconds kStartedTogether{1};
-
-// Stays the same when a running instance registers again.
-std::size_t registration_hash(const Instance& instance) {
-  return std::hash<std::string>{}(instance.id + '/' + instance.start + '/' + std::to_string(instance.started_ms));
-}
 }  // namespace
+
+void mark_standby(std::vector<Instance>& instances) {
+  const bool known = std::ranges::any_of(instances, [](const auto& one) { return !one.health_unknown && one.usable(); });
+  for (Instance& one : instances) one.standby = known && one.health_unknown && (one.standby || one.usable());
+}
 
 InstanceTable::InstanceTable(std::string service, ExpiryProtection protection, std::string_view registry)
     : service_(std::move(service)), registry_(registry), protection_(protection) {}
@@ -41,46 +38,29 @@ std::string InstanceTable::describe_unreadable() const {
 }
 
 // What cannot be read is as if it had not been written: an instance that was known stays as it was.
-void InstanceTable::read(const KeyValue& kv, TimePoint now, bool may_be_new) {
+void InstanceTable::read(const KeyValue& kv, TimePoint now) {
   auto instance = decode_record(kv.key, kv.value, registry_);
   if (!instance) {
     unreadable_.insert_or_assign(kv.key, printable_excerpt(instance.error().message));
     return complain(kv.key, instance.error());
   }
   unreadable_.erase(kv.key);
-  Record& record = records_[kv.key];
-  if (!record.instance && may_be_new && is_new(kv.key, *instance)) record.new_since = now;
   gone_.erase(kv.key);
   changed_ = true;
-  record = {std::make_shared<const Instance>(std::move(*instance)),
-            kv.lease != LeaseId{},
-            kv.mod_revision,
-            now,
-            std::hash<std::string>{}(kv.value),
-            record.new_since};
-}
-
-// An instance that restarts under its ID takes its own place, unless another one has taken that.
-bool InstanceTable::is_new(const std::string& key, const Instance& instance) const {
-  if (const auto gone = gone_.find(key); gone != gone_.end())
-    return gone->second.displaced && registration_hash(gone->second.instance) != registration_hash(instance);
-  return forgotten_.empty() || std::ranges::count(forgotten_, registration_hash(instance)) == 0;
+  records_[kv.key] = {std::make_shared<const Instance>(std::move(*instance)), kv.lease != LeaseId{}, kv.mod_revision,
+                      now, std::hash<std::string>{}(kv.value)};
 }
 
 void InstanceTable::set_records(const std::vector<KeyValue>& all, TimePoint now) {
   std::map<std::string, Record> before = std::exchange(records_, {});
   const std::size_t unreadable_before = std::exchange(unreadable_, {}).size();
   if (std::exchange(from_copy_, false) && (!all.empty() || now >= grace_end())) before.clear();
-  // The records of the first list are not new, and neither are those that a restore brings back.
-  const bool first = before.empty() && gone_.empty();
-  const Revision newest_known = std::exchange(newest_, {});
   for (const KeyValue& kv : all) {
     auto known = before.extract(kv.key);
     const bool same = known && known.mapped().revision == kv.mod_revision &&
                       known.mapped().value_hash == std::hash<std::string>{}(kv.value);
     records_.insert(std::move(known));
-    if (!same) read(kv, now, !first && kv.create_revision > newest_known);
-    newest_ = std::max(newest_, kv.mod_revision);
+    if (!same) read(kv, now);
   }
   changed_ = changed_ || !before.empty() || unreadable_.size() != unreadable_before;
   for (const auto& [key, record] : before) left(key, record, now);
@@ -89,9 +69,8 @@ void InstanceTable::set_records(const std::vector<KeyValue>& all, TimePoint now)
 
 void InstanceTable::apply_records(const std::vector<Event>& events, TimePoint now, const OnLost& on_lost) {
   for (const Event& event : events) {
-    newest_ = event.kv.mod_revision;
     if (event.type == EventType::kPut) {
-      read(event.kv, now, true);
+      read(event.kv, now);
       continue;
     }
     unreadable_.erase(event.kv.key);
@@ -118,22 +97,15 @@ TimePoint InstanceTable::grace_end() const {
 
 // A record that goes without `draining` first has expired.
 void InstanceTable::left(const std::string& key, const Record& record, TimePoint now) {
-  const auto succeeded = early_successors_.extract(key);
   if (adjusted(*record.instance).draining) return;
-  // If both expire together, this one was no successor, but was cut off with the other.
-  const auto other = succeeded ? gone_.find(succeeded.mapped()) : gone_.end();
-  if (other != gone_.end() && now < other->second.at + kExpiryWindow) other->second.displaced = false;
   // The outage does not explain the expiry of an instance that has reached the cluster since.
   const bool recovered = record.seen_at >= outage_.begin && record.seen_at + kReplayedWithin <= now;
   // Other frameworks delete their records without draining, so each of their deployments would look like a mass expiry.
   const bool suggests_expiry = registry_ == kServicesPrefix || !record.instance->start.empty();
-  const auto earliest_crash =
-      std::max<TimePoint>({now - kSuccessorLead, record.seen_at + kStartedTogether, outage_.begin});
   gone_.insert_or_assign(key, Gone{.instance = *record.instance,
                                    .at = now,
                                    .kept_until = record.leased && !recovered ? grace_end() : TimePoint::min(),
-                                   .suggests_expiry = suggests_expiry,
-                                   .successors_from = std::min(now, earliest_crash)});
+                                   .suggests_expiry = suggests_expiry});
 }
 
 // When more than a share of the list expires at once, the fault is more likely on the way to the servers than with all
@@ -143,7 +115,7 @@ void InstanceTable::protect(TimePoint now) {
   changed_ = changed(now);  // forget_gone() may remove a listed instance
   forget_gone(now);
   const auto recent = [now](const auto& entry) {
-    return entry.second.suggests_expiry && !entry.second.displaced && entry.second.at + kExpiryWindow > now;
+    return entry.second.suggests_expiry && entry.second.at + kExpiryWindow > now;
   };
   const auto expired = static_cast<std::size_t>(std::ranges::count_if(gone_, recent));
   const std::size_t all = records_.size() + expired;
@@ -160,43 +132,17 @@ void InstanceTable::protect(TimePoint now) {
                           " s; they are kept for " + std::to_string(protection_.keep_for.count()) + " ms");
 }
 
-// Pairs usable new instances with protected ones, the earliest of each first.
-void InstanceTable::displace(TimePoint now) {
-  std::multimap<TimePoint, decltype(gone_)::value_type*> kept;
-  for (auto& entry : gone_)
-    if (entry.second.listed(now)) kept.emplace(entry.second.successors_from, &entry);
-  if (kept.empty()) return;
-  std::multimap<TimePoint, decltype(records_)::value_type*> successors;
-  for (auto& entry : records_) {
-    const TimePoint since = entry.second.new_since;
-    if (since != kNever && since >= kept.begin()->first && adjusted(*entry.second.instance).usable())
-      successors.emplace(since, &entry);
-  }
-  auto next = kept.begin();
-  for (const auto& [since, successor] : successors) {
-    if (next == kept.end() || since < next->first) continue;
-    auto& [key, gone] = *(next++)->second;
-    gone.displaced = true;
-    successor->second.new_since = kNever;
-    if (since < gone.at) early_successors_[successor->first] = key;
-  }
-}
-
 void InstanceTable::forget_gone(TimePoint now) {
   std::erase_if(gone_, [&](const auto& entry) {
     const Gone& gone = entry.second;
-    const bool over = now >= gone.kept_until && (gone.mass_expiry || now >= gone.at + kExpiryWindow);
-    if (over) forgotten_.push_back(registration_hash(gone.instance));
-    return over;
+    return now >= gone.kept_until && (gone.mass_expiry || now >= gone.at + kExpiryWindow);
   });
-  if (std::ssize(forgotten_) > kForgottenMax)
-    forgotten_ = std::vector(forgotten_.end() - kForgottenMax, forgotten_.end());
 }
 
 TimePoint InstanceTable::next_change() const {
   TimePoint next = kNever;
   for (const auto& [key, gone] : gone_)
-    if (gone.listed(shown_at_)) next = std::min(next, gone.kept_until);
+    if (gone.kept_until > shown_at_) next = std::min(next, gone.kept_until);
   return next;
 }
 
@@ -246,6 +192,7 @@ void InstanceTable::set_copy(std::vector<Instance> instances) {
 
 Instance InstanceTable::adjusted(const Instance& instance) const {
   Instance result = instance;
+  result.standby = false;  // a record may point into an earlier list
   if (const auto wanted = overrides_.find(instance.id); wanted != overrides_.end()) wanted->second.lay_over(result);
   return result;
 }
@@ -253,7 +200,6 @@ Instance InstanceTable::adjusted(const Instance& instance) const {
 std::vector<Instance> InstanceTable::visible(TimePoint now) {
   if (protect_deferred_) protect(*protect_deferred_);
   forget_gone(now);
-  displace(now);
   shown_at_ = now;
   changed_ = false;
   std::vector<Instance> all;
@@ -261,11 +207,12 @@ std::vector<Instance> InstanceTable::visible(TimePoint now) {
   for (const auto& [key, record] : records_) all.push_back(adjusted(*record.instance));
   const auto living = static_cast<std::ptrdiff_t>(all.size());
   for (const auto& [key, gone] : gone_) {
-    if (!gone.listed(now)) continue;
+    if (gone.kept_until <= now) continue;
     all.push_back(adjusted(gone.instance));
-    all.back().expiry_protected = true;
+    all.back().expiry_protected = all.back().health_unknown = true;
   }
   std::ranges::inplace_merge(all, all.begin() + living, std::less<>{}, &Instance::id);
+  mark_standby(all);
   return all;
 }
 

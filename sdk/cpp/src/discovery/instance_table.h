@@ -26,10 +26,11 @@ constexpr std::size_t kProtectedListMin = 4;
 constexpr std::chrono::seconds kExpiryWindow{10};
 // The time that instances get to register again after the view's own outage.
 constexpr std::chrono::seconds kOutageGrace{20};
-// An instance expires up to one TTL after its crash, so its successor may register this much earlier.
-constexpr std::chrono::seconds kSuccessorLead{30};
 
 using OnLost = std::function<void(const Instance&)>;  // see LostInstance
+
+// Sets Instance::standby in a list.
+void mark_standby(std::vector<Instance>& instances);
 
 class InstanceTable {
  public:
@@ -65,7 +66,6 @@ class InstanceTable {
     Revision revision{};
     TimePoint seen_at = TimePoint::min();  // when this revision arrived
     std::size_t value_hash = 0;            // a restored cluster may have another value at the same revision
-    TimePoint new_since = kNever;          // its first registration, while it may still displace a protected instance
   };
   struct Gone {
     Instance instance;
@@ -73,19 +73,13 @@ class InstanceTable {
     TimePoint kept_until;
     bool suggests_expiry = true;  // its program would have drained it before a shutdown
     bool mass_expiry = false;
-    TimePoint successors_from{};  // an instance that is new since then may displace it
-    bool displaced = false;
-
-    bool listed(TimePoint now) const { return !displaced && kept_until > now; }
   };
 
-  void read(const KeyValue& kv, TimePoint now, bool may_be_new);
-  bool is_new(const std::string& key, const Instance& instance) const;
+  void read(const KeyValue& kv, TimePoint now);
   void read_override(const KeyValue& kv);
   void left(const std::string& key, const Record& record, TimePoint now);
   TimePoint grace_end() const;
   void protect(TimePoint now);
-  void displace(TimePoint now);
   void forget_gone(TimePoint now);
   void complain(const std::string& key, const Error& error);
   Instance adjusted(const Instance& instance) const;
@@ -98,12 +92,8 @@ class InstanceTable {
   std::map<std::string, Gone> gone_;                        // by key: expired within kExpiryWindow, or kept
   std::map<std::string, std::string> unreadable_;           // the cause, by key
   std::set<std::string> told_;                              // keys
-  // The key in gone_ that a record has displaced although it registered before that expiry, by the record's key.
-  std::map<std::string, std::string> early_successors_;
-  std::vector<std::size_t> forgotten_;  // hashes of the last registrations that left gone_ without returning
   std::vector<std::string> complaints_;
   Outage outage_;
-  Revision newest_{};                          // of the last known change of a record
   TimePoint shown_at_{};                       // of the last visible()
   std::optional<TimePoint> protect_deferred_;  // the time of the last change that protect() has not seen
   bool changed_ = false;

@@ -159,93 +159,22 @@ TEST(InstanceTable, AnEmptyListAfterAnOutageKeepsTheCachedInstancesUnlessProtect
   }
 }
 
-// Starts with the instances a to d. Each change returns what seen() does.
-class Replacement : public ::testing::Test {
- protected:
-  Replacement() { relist(0s, "abcd", 10); }
-
-  std::string put(std::chrono::seconds at, const std::string& ids, const std::string& more = "") {
-    for (const char id : ids) table.apply_records(events(EventType::kPut, {record({id}, more)}), kStart + at);
-    return seen(table, kStart + at);
-  }
-  std::string expire(std::chrono::seconds at, const std::string& ids) {
-    table.apply_records(events(EventType::kDelete, records(ids)), kStart + at);
-    return seen(table, kStart + at);
-  }
-  std::string relist(std::chrono::seconds at, const std::string& ids, std::int64_t created) {
-    auto all = records(ids);
-    for (KeyValue& kv : all) kv.create_revision = kv.mod_revision = Revision{created};
-    table.set_records(all, kStart + at);
-    return seen(table, kStart + at);
-  }
-
-  InstanceTable table{"pay", {}};
-};
-
-TEST_F(Replacement, EachNewInstanceDisplacesOneProtectedInstanceOnce) {
-  EXPECT_EQ(expire(100s, "d"), "abc");
-  EXPECT_EQ(expire(101s, "abc"), "ABCD");
-  EXPECT_EQ(put(102s, "w"), "ABCw");
-  EXPECT_EQ(put(103s, "w", R"(,"weight":5)"), "ABCw");
-  EXPECT_EQ(put(104s, "xyz"), "wxyz");
-  EXPECT_EQ(table.next_change(), kNever);
-  EXPECT_EQ(expire(105s, "w"), "xyz");  // not a part of the mass expiry
-}
-
-TEST_F(Replacement, ASuccessorCountsOnceItIsUsable) {
-  expire(100s, "abcd");
-  table.set_overrides({wanted("x", R"({"weight":0})")});
-  put(101s, "x");
-  EXPECT_EQ(put(101s, "w", R"(,"health":{"level":"critical"})"), "ABCDwx");
-  EXPECT_EQ(put(150s, "w"), "BCDwx");
-  table.set_overrides({});
-  EXPECT_EQ(seen(table, kStart + 151s), "CDwx");
-}
-
-TEST_F(Replacement, AnInstanceThatRegistersAgainDisplacesNoOther) {
-  put(0s, "e");
-  expire(50s, "e");
-  EXPECT_EQ(expire(100s, "abcd"), "ABCD");
-  EXPECT_EQ(put(101s, "de"), "ABCde");
-  EXPECT_EQ(put(102s, "w"), "BCdew");
-  EXPECT_EQ(put(103s, "a"), "aBCdew");
-}
-
-TEST_F(Replacement, ARestartUnderTheSameIdTakesOnePlace) {
-  expire(100s, "abcd");
-  EXPECT_EQ(put(101s, "d", R"(,"start":"again")"), "ABCd");
-  EXPECT_EQ(put(102s, "w"), "BCdw");
-  EXPECT_EQ(put(103s, "a", R"(,"start":"again")"), "aCdw");
-}
-
-TEST_F(Replacement, ASuccessorMayRegisterBetweenTheCrashAndTheExpiry) {
-  put(60s, "e");  // too early
-  put(92s, "wx");
-  EXPECT_EQ(expire(100s, "abcd"), "CDewx");
-  EXPECT_EQ(put(101s, "yz"), "ewxyz");
-}
-
-TEST_F(Replacement, InstancesThatStartedTogetherAreNoSuccessors) {
-  put(0s, "ef");
-  EXPECT_EQ(expire(5s, "abcd"), "ABCDef");
-}
-
-TEST_F(Replacement, APartitionJustAfterScalingUpKeepsAllInstances) {
-  put(85s, "ef");
-  expire(100s, "abcd");
-  EXPECT_EQ(expire(102s, "ef"), "ABCDEF");
-}
-
-TEST_F(Replacement, AListAfterAnOutageMayHaveBothTheExpiryAndTheSuccessor) {
-  table.note_outage({kStart + 50s, kStart + 100s});
-  EXPECT_EQ(relist(100s, "cdw", 20), "Bcdw");
-  EXPECT_EQ(relist(101s, "cdw", 20), "Bcdw");
-}
-
-TEST_F(Replacement, RecordsThatARestoreBringsBackAreNoSuccessors) {
-  table.note_outage({kStart + 100s, kStart + 100s});
-  EXPECT_EQ(relist(100s, "op", 5), "ABCDop");
-  EXPECT_EQ(put(101s, "w"), "BCDopw");
+TEST(InstanceTable, AnInstanceOfUnknownHealthIsUsableOnlyWhileNoOtherIs) {
+  InstanceTable table("pay", {});
+  const auto usable_after = [&](EventType type, const std::vector<KeyValue>& changed) {
+    table.apply_records(events(type, changed), kStart);
+    std::string ids;
+    for (const auto list = table.publish({}, kStart); const Instance& one : list->instances)
+      ids += one.usable() ? one.id : "";
+    return ids;
+  };
+  table.set_records(records("abcd"), kStart);
+  EXPECT_EQ(usable_after(EventType::kDelete, records("abc")), "d");
+  EXPECT_EQ(usable_after(EventType::kPut, {record("e", R"(,"health_unknown":true)")}), "d");
+  EXPECT_EQ(usable_after(EventType::kPut, {record("d", R"(,"health":{"level":"critical"})")}), "abce");
+  EXPECT_EQ(usable_after(EventType::kPut, records("b")), "b");
+  table.set_overrides({wanted("b", R"({"weight":0})"), wanted("c", R"({"draining":true})")});
+  EXPECT_EQ(usable_after(EventType::kDelete, records("d")), "ae");
 }
 
 TEST(InstanceTable, ReportsAsLostOnlyWhatWouldHaveDrainedBeforeAShutdown) {

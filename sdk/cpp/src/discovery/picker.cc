@@ -37,7 +37,6 @@ struct Picker::Load {
   std::int64_t pending = 0;
   int failures = 0;  // in a row
   TimePoint out_until{};
-  bool expiry_protected = false;
   std::int64_t credit = 0;  // of the weighted round robin
 };
 
@@ -51,7 +50,6 @@ void Picker::update(std::shared_ptr<const InstanceList> list) {
   for (const Instance& instance : list->instances) {
     const auto it = known.find({instance.id, instance.start});
     loads.push_back(it != known.end() ? it->second : std::make_shared<Load>(instance.id));
-    loads.back()->expiry_protected = instance.expiry_protected;
   }
   list_ = std::move(list);
   loads_ = std::move(loads);
@@ -67,15 +65,16 @@ std::optional<Picker::Choice> Picker::pick(const PickOptions& options, TimePoint
 }
 
 // The best there are: of our zone and well; of another zone; kept out for its failures, which is better than nobody.
+// Standby instances follow, in the same order.
 std::vector<std::size_t> Picker::candidates(const PickOptions& options, TimePoint now) const {
   std::vector<std::size_t> among;
-  int best = 4;
+  int best = 8;
   for (std::size_t i = 0; i < loads_.size(); ++i) {
     const Instance& instance = list_->instances[i];
-    if (!instance.usable() || std::ranges::find(options.exclude, instance.id) != options.exclude.end()) continue;
-    if (!options.filter.matches(instance)) continue;
+    if (!(instance.usable() || instance.standby) || !options.filter.matches(instance)) continue;
+    if (std::ranges::find(options.exclude, instance.id) != options.exclude.end()) continue;
     const bool elsewhere = !zone_.empty() && instance.zone != zone_;
-    const int rank = (loads_[i]->out_until > now ? 2 : 0) + (elsewhere ? 1 : 0);
+    const int rank = (instance.standby ? 4 : 0) + (loads_[i]->out_until > now ? 2 : 0) + (elsewhere ? 1 : 0);
     if (rank > best) continue;
     if (rank < best) among.clear();
     best = rank;
@@ -160,18 +159,12 @@ std::size_t Picker::by_key(const std::vector<std::size_t>& candidates, std::stri
   return best;
 }
 
-// The limit of one half keeps a fault that all instances share from emptying the list. Protected instances are outside
-// it, because their expiry already suggests that they have crashed.
+// The limit of one half keeps a fault that all instances share from emptying the list.
 void Picker::failed(const Choice& choice, TimePoint now) {
   std::scoped_lock lock(mutex_);
   if (++choice.load->failures < kFailuresMax) return;
-  std::size_t in = 0;
-  std::size_t out = 0;
-  for (const auto& load : loads_) {
-    if (load->out_until <= now) ++in;
-    if (load->out_until > now && !load->expiry_protected) ++out;
-  }
-  if (!choice.load->expiry_protected && (out + 1) * 2 > in + out) return;
+  const auto out = std::ranges::count_if(loads_, [&](const auto& load) { return load->out_until > now; });
+  if ((out + 1) * 2 > std::ssize(loads_)) return;
   choice.load->out_until = now + kOutFor;
   choice.load->failures = 0;
 }

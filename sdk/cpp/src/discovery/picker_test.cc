@@ -162,21 +162,15 @@ TEST(Picker, NeverKeepsOutMoreThanHalf) {
   EXPECT_EQ(pick_and_release(alone), "a");
 }
 
-TEST(Picker, EjectsAnyNumberOfProtectedInstances) {
-  Picker picker(Balancer::kRoundRobin);
-  auto all = std::make_shared<InstanceList>(*list({{"a", 1}, {"b", 1}, {"c", 1}, {"d", 1}, {"e", 1}}));
-  picker.update(std::make_shared<InstanceList>(*all));
-  for (int dead = 0; dead < 3; ++dead) all->instances[dead].expiry_protected = true;
+TEST(Picker, PicksAStandbyInstanceOnlyIfNoOtherMatches) {
+  Picker picker(Balancer::kRoundRobin, "near");
+  auto all = std::make_shared<InstanceList>(*list({{"a", 1}, {"b", 1}}));
+  all->instances[0].zone = "near";
+  all->instances[0].standby = true;
   picker.update(all);
-  const auto seen = [&] {
-    std::set<std::string> ids;
-    for (int i = 0; i < 12; ++i) ids.insert(pick_and_release(picker));
-    return ids;
-  };
-  for (const char* id : {"a", "b", "c"}) fail_three_times(picker, id, kBegin);
-  EXPECT_EQ(seen(), (std::set<std::string>{"d", "e"}));
-  for (const char* id : {"d", "e"}) fail_three_times(picker, id, kBegin);
-  EXPECT_EQ(seen(), std::set<std::string>{"e"});  // half of the others
+  fail_three_times(picker, "b", kBegin);
+  for (int i = 0; i < 4; ++i) EXPECT_EQ(pick_and_release(picker), "b");
+  EXPECT_EQ(picker.pick({.exclude = {"b"}}, kBegin).value().instance().id, "a");
 }
 
 TEST(Picker, ASuccessEndsTheRowOfFailures) {

@@ -110,6 +110,7 @@ Status read_optional(const Json& record, Instance& instance) {
   // Earlier releases ignore this field, so another type must not make the record unreadable.
   for (const Json& tag : record["tags"].items())
     if (tag.is_string()) instance.tags.push_back(tag.text());
+  instance.health_unknown = record["health_unknown"].boolean();
   return read_adjustable(record, instance);
 }
 
@@ -231,6 +232,7 @@ std::string encode_record(const Instance& instance, std::string_view override_va
       .set("start", instance.start)
       .set("started_ms", instance.started_ms);
   if (!instance.tags.empty()) record.set("tags", Json::Array(instance.tags.begin(), instance.tags.end()));
+  if (instance.health_unknown) record.set("health_unknown", true);
   if (usable_under(instance, override_value)) record.set("Addr", instance.host_port());
   // Go matches field names in any letter case, and the last one wins. grpc-go panics if it compares a map here.
   return record.set("Metadata", Json()).dump();

@@ -90,7 +90,7 @@ class DiscoveryProbe : public Probe {
   void meanwhile(const Client& other) override { add(other); }
   Seen look(Verdict, const Client& other, Clock::time_point until) override {
     Seen seen;
-    add(other, /*weight=*/0);  // a usable instance would displace one of those that a restore has removed
+    add(other);
     if (!reached([&] { return discovery_->snapshot()->instances.size() == static_cast<std::size_t>(count_); }, until))
       seen.trouble = "it does not follow";
     if (emptied_) seen.trouble = "the list was empty";
@@ -99,11 +99,10 @@ class DiscoveryProbe : public Probe {
   }
 
  private:
-  void add(const Client& other, int weight = 100) {
+  void add(const Client& other) {
     const std::string id = "i" + std::to_string(++count_);
     write(other, "/services/listed/" + id,
-          R"({"v": 1, "id": ")" + id + R"(", "service": "listed", "address": "10.0.0.1", "port": 80, "weight": )" +
-              std::to_string(weight) + "}");
+          R"({"v": 1, "id": ")" + id + R"(", "service": "listed", "address": "10.0.0.1", "port": 80})");
   }
   int count_ = 0;
   std::atomic<bool> emptied_ = false;
