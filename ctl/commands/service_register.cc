@@ -1,10 +1,13 @@
 // service register: keeps a program's instance record in the cluster for as long as the program runs.
 #include "ctl/commands/service_register.h"
 
+#include <absl/cleanup/cleanup.h>
+
 #include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <future>
+#include <set>
 #include <utility>
 
 #include "conclave/registry.h"
@@ -20,6 +23,8 @@
 namespace ctl {
 namespace {
 
+using namespace std::chrono_literals;
+
 void read_service_address(const std::string& text, conclave::ServiceOptions& service) {
   const std::size_t colon = text.rfind(':');
   std::string host = text.substr(0, colon);
@@ -34,12 +39,15 @@ void read_service_address(const std::string& text, conclave::ServiceOptions& ser
 }
 
 // `addresses` are the last known ones of `host`.
-conclave::Health probe_once(const std::string& host, const probe::Target& target, std::vector<std::string>& addresses) {
+conclave::Health probe_once(const std::string& host, const probe::Target& target, std::vector<std::string>& addresses,
+                            const std::stop_token& stop = {}) {
   std::promise<probe::Outcome> result;
   auto future = result.get_future();
   probe::Runner runner(std::nullopt);
   runner.start(
       host, target, [&](const probe::Outcome& outcome) { result.set_value(outcome); }, addresses);
+  while (future.wait_for(50ms) == std::future_status::timeout)
+    if (stop.stop_requested()) return conclave::Health::critical("cancelled");
   const probe::Outcome outcome = future.get();
   if (!outcome.addresses.empty() || outcome.kind == probe::Outcome::Kind::kNoAddress) addresses = outcome.addresses;
   return outcome.health;
@@ -66,6 +74,34 @@ conclave::HealthCheck read_health_check(const Arguments& arguments) {
           },
       .every = interval,
       .timeout = std::chrono::milliseconds::max()};  // the probe has its own
+}
+
+// A check that blocks until the service's port accepts a connection or `stop` fires, and passes from then on. The
+// registry stores no record before the first result of a check.
+conclave::HealthCheck wait_for_port(const Arguments& arguments, const conclave::ServiceOptions& service,
+                                    std::atomic<bool>& waiting, const std::stop_token& stop) {
+  // The runner takes only the port from the URL.
+  const probe::Target target{.url = "tcp://localhost:" + std::to_string(service.port),
+                             .timeout = arguments.duration("check-timeout")};
+  if (const auto valid = probe::validate(target); !valid)
+    throw Failure(Exit::kBadArguments, "--check-timeout: " + valid.error().message);
+  const std::string notice = "conclavectl: " + service.service + ": waiting for " + arguments.positional[1] +
+                             " to accept a TCP connection (use --no-wait for UDP, or if this host cannot reach it): ";
+  return {.check =
+              [host = service.address, target, notice, &waiting, stop] {
+                std::vector<std::string> addresses;
+                std::set<std::string> reported;
+                for (auto pause = 20ms; waiting; pause = std::min(2 * pause, 500ms)) {
+                  const conclave::Health health = probe_once(host, target, addresses, stop);
+                  if (health.level == conclave::HealthLevel::kPassing) break;
+                  if (!stop.stop_requested() && reported.insert(health.reason).second)
+                    print_diagnostic(notice + health.reason);
+                  if (!wait_unless_stopped(pause, stop)) return health;
+                }
+                waiting = false;
+                return conclave::Health::passing();
+              },
+          .timeout = std::chrono::milliseconds::max()};
 }
 
 conclave::ServiceOptions read_service(const Arguments& arguments) {
@@ -107,6 +143,9 @@ void run_service_register(Context& context, const Arguments& arguments) {
   const auto kill_after = arguments.duration("kill-after");
   std::signal(SIGPIPE, SIG_IGN);  // a closed log must not end the program
   conclave::ServiceOptions service = read_service(arguments);
+  std::atomic<bool> waiting = !command.empty() && !arguments.given("check") && !arguments.flag("no-wait");
+  std::stop_source withdrawn;
+  if (waiting) service.health = wait_for_port(arguments, service, waiting, withdrawn.get_token());
   std::stop_source displaced;
   std::atomic<bool> registered{false};
   service.on_state = [name = service.service, displaced, &registered, last = conclave::RegistrationState::kRegistering](
@@ -124,6 +163,12 @@ void run_service_register(Context& context, const Arguments& arguments) {
   conclave::Registry registry(client, {.ttl = std::chrono::seconds(arguments.integer("ttl"))});
   auto added = registry.add(std::move(service));
   if (!added) throw Failure(Exit::kBadArguments, added.error().message);
+  // Keeps a program that is ending from being registered late. Does not wait for the cluster, which may be down.
+  const auto withdraw = [&] {
+    (void)added->close({.timeout = 1ms});
+    withdrawn.request_stop();
+  };
+  const absl::Cleanup on_failure = withdraw;  // ~Registration() waits for the check
 
   int code = 0;
   if (command.empty()) {
@@ -133,17 +178,24 @@ void run_service_register(Context& context, const Arguments& arguments) {
     child.start(command, {{"CONCLAVE_SERVICE_ID", added->id()}}).or_throw();
     while (const int signal = child.wait()) {
       // Callers move to other instances while the program still serves. close() below reports a failure.
-      if (added->state() == conclave::RegistrationState::kRegistered)
+      if (added->state() == conclave::RegistrationState::kRegistered) {
         (void)added->drain({.grace = drain_time, .idle = [&] { return child.exit_code().has_value(); }});
+      } else {
+        withdraw();
+      }
       child.signal(signal);
     }
     code = child.exit_code().value_or(1);
   }
   if (added->state() == conclave::RegistrationState::kRegistered) registered = true;
+  if (waiting) withdraw();
   if (const auto closed = registry.close(); !closed)
     warn("cannot deregister the instance, which will expire with its lease: " + closed.error().message);
   if (!registered && command.empty()) throw Failure(Exit::kError, "the instance was never registered");
-  if (!registered) warn("the command ended before the instance was registered");
+  if (!registered) {
+    warn("the command ended before the instance was registered" +
+         (waiting ? ": " + arguments.positional[1] + " accepted no connection" : ""));
+  }
   if (code != 0) throw Failure(static_cast<Exit>(code));
 }
 
@@ -158,8 +210,9 @@ Command service_register_command() {
       .summary = "Register an instance for as long as a command runs",
       .details =
           "ADDRESS is the HOST:PORT that callers use. COMMAND starts even if the cluster is down, and its exit "
-          "code is passed on. On SIGTERM, the instance is drained before COMMAND gets the signal. Without "
-          "COMMAND, the instance stays registered until conclavectl is interrupted.",
+          "code is passed on. Without --check, the instance is registered once ADDRESS accepts a TCP connection. "
+          "On SIGTERM, the instance is drained before COMMAND gets the signal. Without COMMAND, the instance is "
+          "registered at once, and stays until conclavectl is interrupted.",
       .example =
           "conclavectl service register web 10.0.0.7:8000 --check http://localhost:8000/ -- python3 -m http.server",
       .options = {{.name = "check", .value = "URL", .help = "Health check: an http, https, tcp, grpc or grpcs URL"},
@@ -175,6 +228,7 @@ Command service_register_command() {
                    .help = "Time between SIGTERM and SIGKILL for processes that outlive a terminated COMMAND",
                    .fallback = "2s"},
                   {.name = "meta", .value = "KEY=VALUE", .help = "Metadata entry; may be repeated"},
+                  {.name = "no-wait", .help = "Do not wait for ADDRESS: it is UDP, or unreachable from this host"},
                   {.name = "tag", .value = "TEXT", .help = "Tag of the instance; may be repeated"},
                   {.name = "ttl",
                    .value = "SECONDS",

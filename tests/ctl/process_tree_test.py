@@ -51,7 +51,7 @@ class Tree(ClusterTest):
 
     def wrappers(self):
         revision = self.members[0].put("event", "")["header"]["revision"]
-        return self.lock(), ["service", "register", "s", "h:1", "--drain-time=0s"], ["watch", "event", "--rev", revision]
+        return self.lock(), ["service", "register", "s", "h:1", "--no-wait", "--drain-time=0s"], ["watch", "event", "--rev", revision]
 
     def start(self, wrapper, script, **popen):
         """Returns the wrapper and the process ID that the script prints."""
@@ -159,14 +159,14 @@ class Tree(ClusterTest):
             self.assertEqual((process.wait(TIMEOUT), stat(worker)[0]), (code, "Z"))
 
     def test_service_that_completes_may_leave_a_daemon(self):
-        process, worker = self.start(["service", "register", "s", "h:1"], "sleep 200 & echo $!")
+        process, worker = self.start(["service", "register", "s", "h:1", "--no-wait"], "sleep 200 & echo $!")
         self.assertEqual(process.wait(TIMEOUT), 0)
         self.assertIn(stat(worker)[0], "SRDt")
 
     def test_sigterm_to_the_group_drains_first_and_arrives_once(self):
         get = shlex.join([*self.ctl.command, "get", "/services/group/a"])
         script = f"trap '{get}; echo term' TERM; trap exit USR1; sleep 200 & echo $!; while :; do wait; done"
-        process, _ = self.start(["service", "register", "group", "h:1", "--id=a", "--drain-time=1s"], script)
+        process, _ = self.start(["service", "register", "group", "h:1", "--no-wait", "--id=a", "--drain-time=1s"], script)
         read_until(process.stderr.fileno(), b"group: registered")
         os.killpg(process.pid, signal.SIGTERM)
         self.assertEqual(read_until(process.stdout.fileno(), b"term\n"), b"term\n")
@@ -227,7 +227,7 @@ class JobControl(ClusterTest):
         self.type(self.locked(self.READ) + " & wait $!\n", "Stopped")
         self.type("fg\n", "read x")
         self.type("a\n", "got-a", "<0>")
-        service = shlex.join([*self.ctl.command, "service", "register", "bg", "h:1", "--drain-time=200ms", "--", "cat"])
+        service = shlex.join([*self.ctl.command, "service", "register", "bg", "h:1", "--no-wait", "--drain-time=200ms", "--", "cat"])
         for job in (self.locked(self.READ), service):
             self.type(job + " & wait $!\n", "Stopped")
             self.kill_job()
@@ -239,7 +239,7 @@ class JobControl(ClusterTest):
             self.addCleanup(os.close, log)
             size = os.write(log, bytes(fcntl.fcntl(log, fcntl.F_GETPIPE_SZ)))  # blocks the callback that logs the registration
             get = shlex.join([*self.ctl.command, "get", f"/services/busy/{attempt}"])
-            job = [*self.ctl.command, "service", "register", "busy", "h:1", f"--id={attempt}", "--drain-time=0s", "--",
+            job = [*self.ctl.command, "service", "register", "busy", "h:1", "--no-wait", f"--id={attempt}", "--drain-time=0s", "--",
                    "sh", "-c", f'until [ -n "$({get})" ]; do :; done; exec cat']
             self.type(f"{shlex.join(job)} 2>/proc/{os.getpid()}/fd/{log} & wait $!; echo waited$((1))\n", "waited1")
             os.read(reader, size)
@@ -265,7 +265,8 @@ class JobControl(ClusterTest):
     def test_service_on_a_terminal_reads_input_and_drains(self):
         get = shlex.join([*self.ctl.command, "get", "/services/tty/a", "--count-only"])
         script = f"trap 'exit $((10 + $({get})))' TERM; {self.READ}; while :; do sleep 0.05; done"
-        terminal = Terminal(self, self.ctl, "service", "register", "tty", "h:1", "--id=a", "--drain-time=1s", "--", "sh", "-c", script)
+        terminal = Terminal(self, self.ctl, "service", "register", "tty", "h:1", "--no-wait", "--id=a", "--drain-time=1s",
+                            "--", "sh", "-c", script)
         terminal.answer("tty: registered", "a\n")
         terminal.expect("got-a")
         os.killpg(terminal.process.pid, signal.SIGTERM)

@@ -1,5 +1,6 @@
 """service list, show, watch, drain, undrain, weight and register."""
 import http.server
+import socket
 import threading
 import unittest
 
@@ -28,7 +29,7 @@ class Service(ClusterTest):
         return eventually(matching, TIMEOUT, f"{name} has {wanted}")
 
     def register(self, name, *arguments):
-        return self.ctl.start(self, "service", "register", name, "10.0.0.7:8080", *arguments)
+        return self.ctl.start(self, "service", "register", name, "10.0.0.7:8080", "--no-wait", *arguments)
 
     def test_instance_is_registered_while_the_command_runs(self):
         process = self.register("run", "--version=2.1", "--zone=a", "--weight=7", "--meta=x=1, 2", "--meta", "y=\x1b[2J",
@@ -73,6 +74,50 @@ class Service(ClusterTest):
         for server.status, health in ((429, "warning"), (503, "critical")):
             self.instance("http", health=health, reason=f"HTTP status {server.status}")
 
+    def start_waiting(self, name, address, script, *options):
+        process = self.ctl.start(self, "service", "register", name, address, *options, "--", "sh", "-c", script)
+        read_until(process.stderr.fileno(), f"{name}: waiting for {address} to accept a TCP connection (use --no-wait".encode())
+        return process
+
+    def test_instance_is_registered_once_its_port_accepts_a_connection(self):
+        for name, host in (("ip", "127.0.0.1"), ("name", "localhost")):
+            port = reserve_port()
+            process = self.start_waiting(name, f"{host}:{port}", "echo $CONCLAVE_SERVICE_ID; cat")
+            printed = read_until(process.stdout.fileno(), b"\n").decode().strip()
+            self.assertIn("has no instances", self.ctl.fails(1, "service", "show", name))
+            with socket.create_server(("127.0.0.1", port)):
+                self.instance(name, id=printed, usable=True)
+
+    def test_command_that_exits_during_the_wait_leaves_the_holder_of_its_id_alone(self):
+        self.register("early", "--id=a")
+        self.instance("early", usable=True)
+        record = self.ctl.json("get", "/services/early/a")["kvs"]
+        address = f"127.0.0.1:{reserve_port()}"
+        process = self.start_waiting("early", address, "read line; exit 3", "--id=a")
+        self.assertIn(f"{address} accepted no connection", process.communicate(b"\n", TIMEOUT)[1].decode())
+        self.assertEqual((process.returncode, self.ctl.json("get", "/services/early/a")["kvs"]), (3, record))
+
+    def test_sigterm_ends_the_wait_and_reaches_the_command_without_a_drain(self):
+        port = reserve_port()
+        script = "trap 'echo term; read line; exit 4' TERM; echo up; while :; do sleep 0.05; done"
+        process = self.start_waiting("ending", f"127.0.0.1:{port}", script, "--drain-time=1h")
+        read_until(process.stdout.fileno(), b"up\n")
+        process.terminate()
+        read_until(process.stdout.fileno(), b"term\n")
+        with socket.create_server(("127.0.0.1", port)):
+            self.ctl.start(self, "service", "register", "witness", f"127.0.0.1:{port}", "--", "cat")
+            self.instance("witness", usable=True)
+            self.assertIn("has no instances", self.ctl.fails(1, "service", "show", "ending"))
+            self.assertIn(b"ended before the instance was registered", process.communicate(b"\n", TIMEOUT)[1])
+        self.assertEqual(process.returncode, 4)
+
+    def test_exit_does_not_wait_for_a_connection_attempt(self):
+        with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_connection(full.getsockname()):
+            result = self.ctl.run("service", "register", "full", f"127.0.0.1:{full.getsockname()[1]}", "--check-timeout=1h",
+                                  "--", "sh", "-c", "sleep 0.2; exit 3", code=3)
+        self.assertIn("accepted no connection", result.stderr)
+        self.assertNotIn("cannot deregister", result.stderr)
+
     def test_overrides_and_watch(self):
         watch = self.ctl.start(self, "service", "watch", "steer")
         process = self.register("steer", "--id=a")
@@ -101,7 +146,8 @@ class Service(ClusterTest):
         with Cluster(SERVER, 1) as cluster:
             (member,) = cluster
             member.kill()
-            process = Ctl(cluster).start(self, "service", "register", "late", "[fd00::7]:80", "--", "sh", "-c", "echo up; cat")
+            process = Ctl(cluster).start(self, "service", "register", "late", "[fd00::7]:80", "--no-wait",
+                                         "--", "sh", "-c", "echo up; cat")
             read_until(process.stdout.fileno(), b"up\n")
             read_until(process.stderr.fileno(), str(member.port).encode())
             member.start()
@@ -111,7 +157,8 @@ class Service(ClusterTest):
     def test_bad_arguments_start_nothing(self):
         for arguments in (["a", "host"], ["a", "http://host:80"], ["a", "host:0"], ["a", "0.0.0.0:80"], ["a/b", "h:80"],
                           ["a", "h:80", "--check=file:///check"], ["a", "h:80", "--check=tcp://127.0.0.1"],
-                          ["a", "h:80", "--meta=x"], ["a", "h:80", "--weight=4294967297"], ["a", "h:80", "--ttl=0"], ["a"]):
+                          ["a", "h:80", "--meta=x"], ["a", "h:80", "--weight=4294967297"], ["a", "h:80", "--ttl=0"], ["a"],
+                          ["a", "127.0.0.1:80", "--check-timeout=0s"]):
             self.assertEqual(self.ctl.run("service", "register", *arguments, "--", "echo", "ran", code=128).stdout, "")
 
 
