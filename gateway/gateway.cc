@@ -42,7 +42,7 @@ probe::Networks check_networks(const GatewayOptions& options) {
 struct Gateway::Parts {
   Parts(conclave::Client own, const GatewayOptions& options)
       : client(std::move(own)),
-        hosts(options.advertised_address, options.log),
+        hosts(options.advertised_address, client, options.client.endpoints),
         connections_max(connection_limit(options)),
         waiters(connections_max - connections_max / 5),  // leaves connections for heartbeats
         services(client, {.prefix = options.registry_prefix, .protection = {.keep_for = options.expiry_protection}},

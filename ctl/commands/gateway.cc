@@ -96,7 +96,8 @@ std::vector<Command> gateway_commands() {
             {.name = "datacenter", .value = "NAME", .help = "Name that Consul's clients see", .fallback = "dc1"},
             {.name = "advertise-address",
              .value = "HOST",
-             .help = "Address of instances that register from localhost without one"},
+             .help = "Address of instances that register from localhost without one; by default, this host's "
+                     "address on the route to the cluster"},
             {.name = "check-networks",
              .value = "CIDR,...",
              .help = "Run the HTTP, TCP and gRPC checks of instances in these networks; can be repeated"},

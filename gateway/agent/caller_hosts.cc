@@ -6,7 +6,9 @@
 #include <stdexcept>
 #include <utility>
 
+#include "conclave/cluster_admin.h"
 #include "conclave/service_record.h"
+#include "gateway/support/pause.h"
 
 namespace gateway {
 namespace {
@@ -15,14 +17,41 @@ bool is_loopback_address(const std::string& address) { return address.starts_wit
 
 }  // namespace
 
-CallerHosts::CallerHosts(std::string advertised, Log log) : advertised_(std::move(advertised)), log_(std::move(log)) {
-  if (advertised_.empty()) return;
-  const auto record = conclave::encode_service_record({.id = "a", .service = "a", .address = advertised_, .port = 1});
-  if (!record) throw std::invalid_argument("--advertise-address must be a host name or an IP address, without a port");
+CallerHosts::CallerHosts(std::string advertised, conclave::Client client, std::vector<std::string> endpoints)
+    : advertised_(std::move(advertised)), client_(std::move(client)), endpoints_(std::move(endpoints)) {
+  if (advertised_.empty()) {
+    first_search_ = std::jthread([this](const std::stop_token& stop) {
+      while (!find_route(stop) && pause_for(std::chrono::seconds(5), stop)) continue;
+    });
+  } else if (!conclave::encode_service_record({.id = "a", .service = "a", .address = advertised_, .port = 1})) {
+    throw std::invalid_argument("--advertise-address must be a host name or an IP address, without a port");
+  }
+}
+
+// The endpoint may be a member or proxy on this host, so only the members' URLs show that the cluster is all local.
+conclave::Status CallerHosts::find_route(const std::stop_token& stop) const {
+  if (route_.source_address().empty()) route_.choose(endpoints_, stop);
+  if (!route_.source_address().empty()) return {};
+  const auto members = conclave::ClusterAdmin(client_).members({.serializable = true, .call = {.stop = stop}});
+  if (!members) return conclave::fail(members.error());
+  std::vector<std::string> urls;
+  for (const auto kind : {&conclave::ClusterMember::client_urls, &conclave::ClusterMember::peer_urls})
+    for (const auto& member : *members) urls.insert(urls.end(), (member.*kind).begin(), (member.*kind).end());
+  if (route_.choose(urls, stop)) return {};
+  return conclave::fail(conclave::Code::kUnavailable,
+                        "cannot resolve the cluster's members to find this host's address; "
+                        "set Address, or start the gateway with --advertise-address");
 }
 
 std::string CallerHosts::address_of(const std::string& peer) const {
-  return is_loopback_address(peer) && !advertised_.empty() ? advertised_ : peer;
+  if (!is_loopback_address(peer)) return peer;
+  const std::string own = advertised_.empty() ? route_.source_address() : advertised_;
+  return own.empty() ? peer : own;
+}
+
+std::string CallerHosts::find_address_of(const std::string& peer) const {
+  if (is_loopback_address(peer) && advertised_.empty()) find_route({}).or_throw();
+  return address_of(peer);
 }
 
 std::string CallerHosts::name_of(const std::string& peer) const {
@@ -30,12 +59,6 @@ std::string CallerHosts::name_of(const std::string& peer) const {
   utsname system{};
   ::uname(&system);
   return peer + "@" + absl::CHexEscape(system.nodename);
-}
-
-void CallerHosts::warn_if_unreachable(const conclave::Instance& instance) const {
-  if (!advertised_.empty() || !is_loopback_address(instance.address) || warned_.exchange(true)) return;
-  log_("other hosts cannot reach the instance " + excerpt(instance.id) + " at " + excerpt(instance.address) +
-       "; register it with another Address, or start the gateway with --advertise-address");
 }
 
 }  // namespace gateway

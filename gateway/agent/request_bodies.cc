@@ -112,7 +112,7 @@ std::string read_tagged_addresses(const Json& value) {
 
 }  // namespace
 
-Definition parse_service_registration(const std::string& body, const std::string& default_address) {
+Definition parse_service_registration(const std::string& body) {
   BodyFields fields(parse_json(body), "the body");
   Definition definition;
   conclave::Instance& instance = definition.instance;
@@ -120,7 +120,7 @@ Definition parse_service_registration(const std::string& body, const std::string
   if (instance.service.empty())
     refuse(Code::kInvalidArgument, "Missing service name; the body is one service, with Name at its top level");
   instance.id = fields.text("ID", instance.service);
-  instance.address = fields.text("Address", default_address);
+  instance.address = fields.text("Address");
   if (instance.address.starts_with('[') && instance.address.ends_with(']'))
     instance.address = instance.address.substr(1, instance.address.size() - 2);
   instance.port = fields.number("Port", 1, UINT16_MAX);

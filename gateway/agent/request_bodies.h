@@ -8,7 +8,7 @@
 
 namespace gateway {
 
-Definition parse_service_registration(const std::string& body, const std::string& default_address);
+Definition parse_service_registration(const std::string& body);  // without Address, the address is empty
 std::pair<std::string, Checks> parse_check_registration(const std::string& body);  // with the instance's ID
 conclave::Health parse_check_update(const std::string& body);
 

@@ -141,9 +141,10 @@ Completion with_agent(const Call& call, const std::function<void(Agent&)>& opera
 }
 
 Completion register_service(const Call& call) {
-  Definition definition =
-      parse_service_registration(call.request.body, call.backend.hosts.address_of(call.request.peer));
+  Definition definition = parse_service_registration(call.request.body);
   const auto catalog = call.backend.services.require_catalog();
+  if (definition.instance.address.empty())
+    definition.instance.address = call.backend.hosts.find_address_of(call.request.peer);
   const Service* listed = catalog->find(definition.instance.service);
   if (listed != nullptr && !listed->list->instances.empty() && listed->name != definition.instance.service &&
       call.may_see(definition.instance.service))
@@ -152,7 +153,6 @@ Completion register_service(const Call& call) {
   return with_agent(call, [&](Agent& agent) {
     call.backend.prober.accept(definition.instance.address, definition.checks);
     agent.register_service(definition, call.query.flag("replace-existing-checks"));
-    call.backend.hosts.warn_if_unreachable(definition.instance);
   });
 }
 

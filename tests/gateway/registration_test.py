@@ -188,8 +188,6 @@ class Registration(GatewayTest):
             self.assertEqual(gateway.put(REGISTER, {"Name": address, "Port": 80}).status, 200)
             self.assertEqual(self.record(address)["address"], address)
             self.assertEqual(json.loads(self.value(f"/gateway/v1/instances/{address}"))["registered_from"], host)
-        until(lambda: "--advertise-address" in self.other.log())
-        self.assertEqual([gateway.log().count("--advertise-address") for gateway in (first, self.other)], [0, 1])
 
     def test_undrain_without_heartbeats_and_in_maintenance(self):
         self.ctl("put", "/service-overrides/static/static", '{"draining": true}')
