@@ -2,15 +2,19 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/match.h>
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_split.h>
 #include <absl/strings/strip.h>
 #include <absl/synchronization/mutex.h>
 #include <arpa/inet.h>
 #include <microhttpd.h>
 #include <netdb.h>
 #include <poll.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <optional>
 #include <stdexcept>
 #include <string_view>
@@ -81,7 +85,17 @@ namespace {
 
 constexpr const char* kTlsPriorities = "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1";
 
-using SharedState = std::shared_ptr<Exchange::State>;
+constexpr std::size_t kQueryParametersMax = 100;
+// The library keeps a request's headers and those of its response in one buffer per connection.
+constexpr std::size_t kResponseHeaderBytes = std::size_t{4} << 10U;
+constexpr std::size_t kBytesPerField = 64;
+
+// A request, from its first line on.
+struct Incoming {
+  Fields query = {};
+  bool url_too_long = false;
+  std::shared_ptr<Exchange::State> exchange = nullptr;  // set once the headers are accepted
+};
 
 std::string without_port(const std::string& host) {
   const std::size_t colon = host.find_last_not_of("0123456789");
@@ -130,21 +144,81 @@ void receive_body(const HttpServer::Handler& handler, HttpRequest& request, std:
   }
 }
 
+std::string decode_query_text(std::string text) {
+  std::ranges::replace(text, '+', ' ');
+  text.resize(MHD_http_unescape(text.data()));
+  return text;
+}
+
+// Takes the query out of the library's buffer before the library parses it, because version 0.9.75 never responds if
+// the parameters exhaust that buffer.
+void* on_request_line(void* argument, const char* url, MHD_Connection* /*connection*/) {
+  auto* incoming = new Incoming;
+  if (url == nullptr) return incoming;
+  incoming->url_too_long = std::strlen(url) > static_cast<const HttpServer::Handler*>(argument)->header_bytes_max;
+  char* const mark = std::strchr(const_cast<char*>(url), '?');
+  if (mark == nullptr) return incoming;
+  for (const absl::string_view parameter : absl::StrSplit(mark + 1, '&', absl::SkipEmpty())) {
+    if (incoming->query.size() == kQueryParametersMax) incoming->url_too_long = true;
+    if (incoming->url_too_long) break;
+    const std::pair<std::string, std::string> parts = absl::StrSplit(parameter, absl::MaxSplits('=', 1));
+    incoming->query.emplace(decode_query_text(parts.first), decode_query_text(parts.second));
+  }
+  mark[1] = '\0';
+  return incoming;
+}
+
+// The complete response to a request whose URL or headers exceed the limits. Empty for any other request, and before
+// the end of the headers.
+std::string size_refusal(const HttpServer::Handler& handler, MHD_Connection* connection, const Incoming& incoming) {
+  const auto* received = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
+  if (received == nullptr || received->header_size == 0) return {};
+  const auto response = [](const char* status, const std::string& body) {
+    return absl::StrCat("HTTP/1.1 ", status,
+                        "\r\nConnection: close\r\nContent-Type: text/plain\r\nContent-Length: ", body.size(),
+                        "\r\n\r\n", body);
+  };
+  if (incoming.url_too_long) {
+    return response("414 URI Too Long", absl::StrCat("the URL exceeds ", handler.header_bytes_max, " bytes or ",
+                                                     kQueryParametersMax, " query parameters\n"));
+  }
+  std::size_t bytes = received->header_size;
+  for (const MHD_ValueKind kind : {MHD_HEADER_KIND, MHD_COOKIE_KIND})
+    bytes += kBytesPerField * static_cast<std::size_t>(MHD_get_connection_values(connection, kind, nullptr, nullptr));
+  if (const char* cookies = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_COOKIE))
+    bytes += std::strlen(cookies);
+  if (bytes <= handler.header_bytes_max) return {};
+  return response("431 Request Header Fields Too Large",
+                  absl::StrCat("the URL, headers and cookies need more than ", handler.header_bytes_max, " bytes\n"));
+}
+
+// Does not block. The text is lost if the client has left earlier responses unread.
+void send_before_close(MHD_Connection* connection, const std::string& text) {
+  if (const auto* tls = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)) {
+    gnutls_record_send(static_cast<gnutls_session_t>(tls->tls_session), text.data(), text.size());
+  } else {
+    const int descriptor = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    ::send(descriptor, text.data(), text.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+  }
+}
+
 // Called for the headers, for each piece of the body, at the end of the request, and after a suspension.
 MHD_Result on_request_part(void* argument, MHD_Connection* connection, const char* path, const char* method,
                            const char* /*version*/, const char* data, std::size_t* size, void** state) {
-  if (*state == nullptr) {
-    *state = new SharedState(std::make_shared<Exchange::State>(
-        connection, HttpRequest{.method = method,
-                                .path = path,
-                                .query = connection_values(connection, MHD_GET_ARGUMENT_KIND),
-                                .headers = connection_values(connection, MHD_HEADER_KIND),
-                                .cookies = connection_values(connection, MHD_COOKIE_KIND),
-                                .peer = peer_address(connection)}));
+  const auto& handler = *static_cast<const HttpServer::Handler*>(argument);
+  Incoming& incoming = *static_cast<Incoming*>(*state);
+  auto& exchange = incoming.exchange;
+  if (!exchange) {
+    if (!size_refusal(handler, connection, incoming).empty()) return MHD_NO;  // on_request_end() sends it
+    exchange = std::make_shared<Exchange::State>(connection,
+                                                 HttpRequest{.method = method,
+                                                             .path = path,
+                                                             .query = std::move(incoming.query),
+                                                             .headers = connection_values(connection, MHD_HEADER_KIND),
+                                                             .cookies = connection_values(connection, MHD_COOKIE_KIND),
+                                                             .peer = peer_address(connection)});
     return MHD_YES;
   }
-  const SharedState& exchange = *static_cast<SharedState*>(*state);
-  const auto& handler = *static_cast<const HttpServer::Handler*>(argument);
   if (*size != 0) {
     receive_body(handler, exchange->request, {data, std::exchange(*size, 0)});
     return MHD_YES;
@@ -153,9 +227,13 @@ MHD_Result on_request_part(void* argument, MHD_Connection* connection, const cha
   return exchange->send_or_suspend();
 }
 
-void on_request_end(void* /*argument*/, MHD_Connection* /*connection*/, void** state,
-                    MHD_RequestTerminationCode /*cause*/) {
-  delete static_cast<SharedState*>(std::exchange(*state, nullptr));
+// Called before the connection is closed. A request that is too large may have left the library no room for any
+// response, so its refusal bypasses the library.
+void on_request_end(void* argument, MHD_Connection* connection, void** state, MHD_RequestTerminationCode cause) {
+  const std::unique_ptr<Incoming> incoming(static_cast<Incoming*>(std::exchange(*state, nullptr)));
+  if (!incoming || incoming->exchange || cause != MHD_REQUEST_TERMINATED_WITH_ERROR) return;
+  const std::string refusal = size_refusal(*static_cast<const HttpServer::Handler*>(argument), connection, *incoming);
+  if (!refusal.empty()) send_before_close(connection, refusal);
 }
 
 // The library cannot replace its certificate, so each connection gets the current one before its handshake.
@@ -196,7 +274,8 @@ HttpServer::HttpServer(const ListenOptions& options, Handler handler)
       {MHD_OPTION_LISTEN_SOCKET, listener_.descriptor, nullptr},
       {MHD_OPTION_CONNECTION_LIMIT, handler_.connections_max, nullptr},
       {MHD_OPTION_CONNECTION_TIMEOUT, handler_.idle_max.count(), nullptr},
-      {MHD_OPTION_CONNECTION_MEMORY_LIMIT, static_cast<std::intptr_t>(handler_.header_bytes_max), nullptr}};
+      {MHD_OPTION_CONNECTION_MEMORY_LIMIT, static_cast<std::intptr_t>(handler_.header_bytes_max + kResponseHeaderBytes),
+       nullptr}};
   if (options.tls) {
     flags |= MHD_USE_TLS;
     settings.push_back({MHD_OPTION_HTTPS_MEM_CERT, 0, const_cast<char*>(options.tls->pair.certificate.c_str())});
@@ -207,7 +286,8 @@ HttpServer::HttpServer(const ListenOptions& options, Handler handler)
   }
   settings.push_back({MHD_OPTION_END, 0, nullptr});
   daemon_ = MHD_start_daemon(flags, 0, nullptr, nullptr, on_request_part, &handler_, MHD_OPTION_ARRAY, settings.data(),
-                             MHD_OPTION_NOTIFY_COMPLETED, on_request_end, nullptr, MHD_OPTION_END);
+                             MHD_OPTION_URI_LOG_CALLBACK, on_request_line, &handler_, MHD_OPTION_NOTIFY_COMPLETED,
+                             on_request_end, &handler_, MHD_OPTION_END);
   if (daemon_ == nullptr) throw std::runtime_error("cannot start the HTTP server");
 }
 

@@ -91,6 +91,8 @@ class HttpServer {
     // connections, and `handle` must not block, but may respond later.
     bool blocks = false;
     unsigned connections_max = 0;
+    // Of the request line and headers, as the library stores them: cookies count twice, and each header and cookie
+    // takes 64 more bytes. A larger request gets status 414 or 431, and does not reach `handle`.
     std::size_t header_bytes_max = 0;
     std::size_t body_bytes_max = 0;
     std::chrono::seconds idle_max{};

@@ -1,4 +1,4 @@
-"""Tests of listening addresses and certificate renewal, which the gateway and the console share."""
+"""Tests of listening addresses, request limits and certificate renewal, which the gateway and the console share."""
 import ctypes
 import errno
 import http.client
@@ -8,7 +8,7 @@ import socket
 import ssl
 import tempfile
 import unittest
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any
 
@@ -40,6 +40,7 @@ class ListenCases(ClusterTest):
     command: str
     listeners: tuple[str, ...]  # the options with an address, that of HTTP first
     path: str
+    header_bytes_max: int
 
     def start(self, host: str, *options: object, **popen: Any) -> None:
         self.process = self.ctl.start(self, self.command, *(f"{name}={host}:0" for name in self.listeners), *options, **popen)
@@ -81,6 +82,54 @@ class ListenCases(ClusterTest):
     def test_the_ipv4_wildcard_is_not_exposed_to_ipv6(self) -> None:
         self.start("0.0.0.0")
         self.assertEqual(self.ipv6_listeners(), set())
+
+    def raw_status(self, tls: ssl.SSLContext | None, query: str = "", headers: str = "", body: str = "") -> int:
+        """Without `headers`, the request has two."""
+        request = f"GET {self.path}?{query} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n{headers}\r\n{body}"
+        plain = socket.create_connection(("127.0.0.1", self.ports[0]), TIMEOUT)
+        plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        with tls.wrap_socket(plain, server_hostname="127.0.0.1") if tls else plain as connection:
+            with suppress(ConnectionError, ssl.SSLEOFError):  # the refusal can precede the end of the request
+                connection.sendall(request.encode())
+            with closing(http.client.HTTPResponse(connection)) as response:
+                response.begin()
+                response.read()
+                return response.status
+
+    def check_request_limits(self, tls: ssl.SSLContext | None, step: int) -> None:
+        eventually(lambda: self.raw_status(tls) == 200, TIMEOUT, "a response")
+        room = self.header_bytes_max - len(f"GET {self.path}? HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n") - 2 * 64
+        buffer = self.header_bytes_max + 4096  # the library's
+        for count in (100, 101, 200, *range(250, buffer // 2 + 500, buffer // 100)):
+            self.assertEqual(self.raw_status(tls, "&".join("a" * count)) in (414, 431), count > 100, count)
+        self.assertEqual(self.raw_status(tls, "&".join(f"p{number}=1" for number in range(200))), 414)
+
+        # Each shape has a fixed cost and a cost for each repetition.
+        shapes = {"long URL": (0, 1, lambda count: {"query": "&" * count}),
+                  "long header": (5 + 64, 1, lambda count: {"headers": f"A: {'a' * count}\r\n"}),
+                  "many headers": (0, 6 + 64, lambda count: {"headers": "A: a\r\n" * count}),
+                  "long cookie": (14 + 2 * 64, 2, lambda count: {"headers": f"Cookie: a={'a' * count}\r\n"}),
+                  "many cookies": (16 + 2 * 64, 8 + 64, lambda count: {"headers": f"Cookie: {'a=a;' * count}a=a\r\n"})}
+        for name, (fixed, each, shape) in shapes.items():
+            largest = (room - fixed) // each
+            sizes = [*range(0, 2 * buffer, buffer // 10), *range(buffer - 800, buffer + 100, step)]
+            if name == "long cookie":  # fills the buffer even before the library copies it
+                sizes += range(2 * buffer - 1600, 2 * buffer, 2 * step)
+            for count in sorted({largest, largest + 1, *(size // each for size in sizes)}):
+                with self.subTest(name, count=count):
+                    self.assertIn(self.raw_status(tls, **shape(count)), (200,) if count <= largest else (414, 431))
+                    if count > largest:
+                        self.assertIn(self.raw_status(tls, **shape(count), body="b" * 9000), (414, 431))
+
+    def test_a_request_of_any_size_gets_a_response(self) -> None:
+        self.start("127.0.0.1")
+        self.check_request_limits(None, step=16)
+
+    def test_a_request_of_any_size_gets_a_response_with_tls(self) -> None:
+        authority = Authority(self.enterContext(tempfile.TemporaryDirectory()))
+        cert, key = authority.member
+        self.start("127.0.0.1", "--tls-cert", cert, "--tls-key", key)
+        self.check_request_limits(ssl.create_default_context(cafile=authority.cert), step=100)
 
     def connect(self, authority: Authority, expected: str) -> http.client.HTTPSConnection:
         connection = self.enterContext(closing(http.client.HTTPSConnection(

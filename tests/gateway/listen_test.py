@@ -11,6 +11,7 @@ from gateway_case import put_record
 
 class Gateway(listen_cases.ListenCases):
     command, listeners, path = "gateway", ("--listen", "--dns-listen"), "/v1/catalog/services"
+    header_bytes_max = 12 << 10
 
     def setUp(self):
         put_record(self.members[0], "web", "a")
