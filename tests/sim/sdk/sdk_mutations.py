@@ -5,6 +5,7 @@ from mutations_table import Mutation
 SDK = ("sdk",)
 FALLBACK = ("sdk_fallback",)
 SCENARIOS = ("sdk_scenarios",)
+PICKS = ("sdk_picks",)
 SRC = "sdk/cpp/src/"
 
 TABLE = [
@@ -201,5 +202,18 @@ TABLE = [
     ]),
     Mutation("canaries_are_not_added_singly", "two bad canaries keep a good one from running", SDK, [
         (SRC + "config/canary_search.cc", "if (!candidates[i] || chosen[i] ||", "if (!active[i] || chosen[i] ||"),
+    ]),
+    # --- Picks and expiry protection
+    Mutation("zone_outranks_known_health", "an expired instance in the caller's zone is preferred to a live one", PICKS, [
+        (SRC + "discovery/picker.cc", "(instance.standby ? 4 : 0)", "(instance.standby ? 1 : 0)"),
+    ]),
+    Mutation("standby_outlasts_filter", "a filtered snapshot has no usable instance, although picks succeed", PICKS, [
+        (SRC + "discovery/discovery_core.cc", "  mark_standby(list->instances);\n", ""),
+    ]),
+    Mutation("protection_needs_an_event", "a protected instance stays listed until another record changes", PICKS, [
+        (SRC + "discovery/registry_feed.cc", "  set_timer(publication.next);", "  set_timer(kNever);"),
+    ]),
+    Mutation("deregistration_is_protected", "instances that deregister together stay listed", PICKS, [
+        (SRC + "discovery/instance_table.cc", ").draining) return;", ").draining && !record.leased) return;"),
     ]),
 ]

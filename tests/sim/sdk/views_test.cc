@@ -293,22 +293,20 @@ TEST(Scenario, ALargeViewBatchesChangesAndSyncWaitsForTheBatch) {
   });
 }
 
-TEST(Scenario, FourSuccessorsReplaceFourCrashedInstancesWheneverTheyRegister) {
-  for (int early = 0; early <= 4; ++early) {
-    play(Protocol::kIdentity, [early](Simulation& sim, const Client& client) {
-      const BothViews views(client);
-      for (int id = 0; id < 4; ++id) add_instances(client, id, 1, conclave::grant_lease(client, 10s).or_throw().id);
-      sim.scheduler.run_for(5s);
-      add_instances(client, 10, early);
-      sim.scheduler.run_for(8s);
-      for (int successors = early; successors <= 4; ++successors) {
-        for (const auto& list : views.lists())
-          EXPECT_EQ(std::ranges::count_if(list->instances, &conclave::Instance::expiry_protected), 4 - successors);
-        add_instances(client, 10 + successors, 1);
-        sim.scheduler.run_for(1s);
+TEST(Scenario, CrashedInstancesAreUsableOnlyUntilASuccessorRegisters) {
+  play(Protocol::kIdentity, [](Simulation& sim, const Client& client) {
+    const BothViews views(client);
+    for (int id = 0; id < 4; ++id) add_instances(client, id, 1, conclave::grant_lease(client, 10s).or_throw().id);
+    sim.scheduler.run_for(13s);
+    for (int successors = 0; successors <= 2; ++successors) {
+      for (const auto& list : views.lists()) {
+        EXPECT_EQ(std::ssize(list->instances), 4 + successors);
+        for (const auto& one : list->instances) EXPECT_EQ(one.usable(), successors == 0 || !one.expiry_protected);
       }
-    });
-  }
+      add_instances(client, 10 + successors, 1);
+      sim.scheduler.run_for(1s);
+    }
+  });
 }
 
 TEST(Scenario, ACatalogRemembersItsLastLossesAndNoShutdown) {

@@ -109,7 +109,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
 
   void connect() {
     if (closed_) return;
-    if (member_silent()) {
+    if (member_silent() || process_.cut_off) {
       process_.io().after(kConnectRetry, [self = shared_from_this()] { self->connect(); });
       return;
     }
@@ -174,6 +174,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
   }
 
   void to_member(Work work) {
+    if (process_.cut_off) upstream_cut_ = downstream_cut_ = true;
     if (upstream_cut_) return;
     upstream_at_ = std::max(upstream_at_, members_.now() + latency());
     network_.last_arrival_ = std::max(network_.last_arrival_, request_delayed_ ? upstream_at_ : Time());
@@ -197,6 +198,7 @@ class ClientNetwork::Socket : public std::enable_shared_from_this<Socket> {
   }
 
   void to_client(ResponsePart part, Time delay) {
+    if (process_.cut_off) upstream_cut_ = downstream_cut_ = true;
     if (downstream_cut_ || closed_) return;
     downstream_at_ = std::max(downstream_at_, members_.now() + latency() + delay);
     process_.io().at(downstream_at_, [self = shared_from_this(), part = std::move(part)] { self->read(part); });

@@ -27,6 +27,7 @@ class Process final : public ThreadGroup, private conclave::internal::Platform {
   std::uint64_t unanswered = 0;  // requests that it has sent without getting a successful response
   std::uint64_t forgotten = 0;   // responses that say that its client ID is unknown
   Time once_routes_from{};       // until then, it gets status 404 from the routes of exactly-once writes
+  bool cut_off = false;          // it cannot connect, and each connection that carries a message falls silent
 
  private:
   conclave::internal::TimePoint now() override { return conclave::internal::TimePoint(scheduler_.now()); }
