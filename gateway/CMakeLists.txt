@@ -9,4 +9,4 @@ list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
 conclave_library(gateway SOURCES ${sources} view/definition_view.cc view/key_table.cc view/views.cc
   DEPS gateway_catalog gateway_dns log_queue probe sdk serve
   LIBS absl::random_random absl::synchronization nlohmann_json::nlohmann_json)
-conclave_test(gateway_rules_test SOURCES agent/ownership_test.cc checks/address_reuse_test.cc checks/results_test.cc DEPS gateway)
+conclave_test(gateway_rules_test SOURCES agent/ownership_test.cc checks/port_claims_test.cc checks/results_test.cc DEPS gateway)

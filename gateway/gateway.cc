@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "gateway/checks/port_claims.h"
 #include "gateway/dns/dns_server.h"
 #include "gateway/http/dispatcher.h"
 #include "gateway/monitor.h"
@@ -51,6 +52,7 @@ struct Gateway::Parts {
         keys(open_key_views(options)),
         prober(client, services, {hosts.name_of("127.0.0.1"), check_networks(options)}, options.check_ca_file,
                options.log),
+        port_review(start_port_review(client, services, callers, options.log)),
         backend{client, services, keys, callers, hosts, prober, options.log, options.datacenter, options.version},
         monitor(start_monitor(backend, keys, options.anonymous_dns, options.log)),
         dns(dns_options(options)),
@@ -105,6 +107,7 @@ struct Gateway::Parts {
   Callers callers;
   std::deque<KeyView> keys;
   Prober prober;
+  std::jthread port_review;
   const Backend backend;
   std::jthread monitor;
   DnsServer dns;

@@ -17,6 +17,10 @@ constexpr auto kWrite = conclave::AuthAccess::kWrite;
          "the " + what + " belongs to an instance " + holder + "; use IDs that are unique across hosts and services");
 }
 
+std::string describe(const conclave::Instance& of) {
+  return excerpt(of.service + "/" + of.id) + " at " + excerpt(of.host_port());
+}
+
 void refuse_unless_granted(const IdRequest& request, const Decision& decision) {
   if (decision.verdict == Verdict::kAmbiguous)
     refuse(Code::kAlreadyExists,
@@ -25,6 +29,10 @@ void refuse_unless_granted(const IdRequest& request, const Decision& decision) {
   const Definition& holder = decision.holder->definition;
   const conclave::Instance& held = holder.instance;
   if (decision.verdict == Verdict::kRival) refuse_taken("ID " + excerpt(held.id), "on another host");
+  if (decision.verdict == Verdict::kOtherReplica && decision.replica != nullptr)
+    refuse(Code::kAlreadyExists, "both " + describe(held) + " and " + describe(decision.replica->definition.instance) +
+                                     " registered with this ID; use the ID of the second, or add ?service=" +
+                                     held.service + " to change the first");
   if (decision.verdict == Verdict::kOtherReplica)
     refuse(Code::kAlreadyExists, "the instance " + excerpt(held.id) +
                                      " registered from another host or as another user, and replicas may share its "
@@ -52,8 +60,7 @@ void keep_results(Checks& checks, const Checks& before, const Record& record) {
       if (old.target.url != check.target.url || old.id != check.id) continue;
       check.health = old.health;
       check.responds = old.responds;
-      check.addresses = old.addresses;
-      check.withheld = old.withheld;
+      check.unprobed = old.unprobed;
     }
   }
 }
@@ -64,10 +71,7 @@ void keep_checks(Checks& checks, Checks before) {
   const auto is_dropped = [&](const NamedCheck& old) { return !(keeps_all || old.separate) || checks.has(old.id); };
   std::erase_if(before.active, is_dropped);
   if (before.ttl && (checks.ttl || is_dropped(*before.ttl))) before.ttl.reset();
-  for (ActiveCheck& check : before.active) {
-    check.outage = {};
-    check.superseded_ms = 0;
-  }
+  for (ActiveCheck& check : before.active) check.addresses.clear();  // its host name may have moved
   add_checks(checks, before);
 }
 
@@ -77,18 +81,16 @@ void keep_state(Definition& definition, const Definition& before, const Record& 
   definition.maintenance_reason = before.maintenance_reason;
   if (!replace_checks) keep_checks(definition.checks, current_checks(before, record));
   if (definition.instance.port != before.instance.port) return;
-  if (!definition.checks.active.empty() && !before.checks.active.empty())
-    definition.checks.active.front().port_shared_with = before.checks.active.front().port_shared_with;
-  const auto was_down = [](const ActiveCheck& check) { return check.outage.from_ms != 0; };
-  if (record.exists() && !before.checks.superseded() && std::ranges::none_of(before.checks.active, was_down))
-    definition.instance.started_ms = record.instance.started_ms;
+  definition.port.shared_with = before.port.shared_with;
+  definition.registered_ms = std::max(definition.registered_ms, before.port.taken_ms);  // another clock may be ahead
+  if (record.exists()) definition.instance.started_ms = record.instance.started_ms;
 }
 
 }  // namespace
 
 void Agent::register_service(Definition definition, bool replace_checks) {
   definition.instance.start = kGatewayStart;
-  definition.instance.started_ms = absl::ToUnixMillis(absl::Now());
+  definition.registered_ms = definition.instance.started_ms = absl::ToUnixMillis(absl::Now());
   definition.registered_from = requester_.host;
   definition.registered_by = requester_.user;
   if (register_as(Intent::kRegister, definition, replace_checks)) return;
@@ -169,7 +171,11 @@ void Agent::heartbeat(const std::string& check_id, const conclave::Health& healt
   const conclave::LeaseId lease = records_.renew(record, check.ttl, /*redefined=*/false);
   // A note with a time stamp would otherwise wake every watcher at each heartbeat.
   if (health.level != conclave::HealthLevel::kPassing || check.health.level != health.level) check.health = health;
-  if (!definition.checks.active.empty()) definition = definitions_.save(definition, stored);
+  if (PortUse& port = definition.port; port.is_taken()) {  // it still runs, so the port is shared
+    port.shared_with.push_back(port.taken_by.substr(0, port.taken_by.find('/')));
+    port.release();
+  }
+  if (!definition.checks.active.empty() || stored->port.is_taken()) definition = definitions_.save(definition, stored);
   write_record(definition, record, lease);
 }
 
@@ -259,14 +265,11 @@ void Agent::redefine(const Definition& definition, const StoredDefinition& befor
 
 void Agent::store(Decision granted, const std::optional<StoredDefinition>& before, const Record& record) {
   Definition& definition = granted.instance;
-  const auto name = [](const conclave::Instance& of) {
-    return excerpt(of.service + "/" + of.id) + " at " + excerpt(of.host_port());
-  };
   for (const Holder* holder : granted.replaced) {
     if (!holder->definition.is(definition.instance)) remove(holder->definition, holder->record);
-    log_("the instance " + name(definition.instance) + " replaces " + name(holder->definition.instance));
+    log_("the instance " + describe(definition.instance) + " replaces " + describe(holder->definition.instance));
   }
-  if (before && before->instance.address == definition.instance.address)
+  if (before && before->instance.address == definition.instance.address && !before->port.is_taken())
     keep_results(definition.checks, before->checks, record);
   const StoredDefinition saved = definitions_.save(definition, before, record.revision);
   if (before && before->lease == saved.lease) definitions_.renew(saved);

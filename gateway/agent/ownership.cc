@@ -66,8 +66,9 @@ void mark_replicated(Decision& decision, const Definition& replica, const Holder
   }
 }
 
-bool has_replica(const Definition& instance, const Holders& replicas) {
-  return std::ranges::any_of(replicas, [&](const Holder* replica) { return !may_share(instance, *replica); });
+const Holder* find_replica(const Definition& instance, const Holders& replicas) {
+  const auto found = std::ranges::find_if(replicas, [&](const Holder* one) { return !may_share(instance, *one); });
+  return found != replicas.end() ? *found : nullptr;
 }
 
 // A container that restarts may keep its IP address, and get another host name.
@@ -76,9 +77,10 @@ bool is_renamed(const Definition& claimant, const Definition& held) {
   if (held.checks.active.empty() || claimant.instance.port != held.instance.port ||
       claimant.registered_from != held.registered_from)
     return false;
-  return std::ranges::any_of(held.checks.active.front().addresses, [&](const std::string& resolved) {
-    return claimant.came_from(resolved) && (address == resolved || !probe::is_ip_address(address));
-  });
+  const auto is_own = [&](const std::string& ip) {
+    return claimant.came_from(ip) && (address == ip || !probe::is_ip_address(address));
+  };
+  return is_own(held.instance.address) || std::ranges::any_of(held.checks.active.front().addresses, is_own);
 }
 
 // With only active checks, the holder must have been silent since `silent_by_ms`.
@@ -90,14 +92,14 @@ bool yields_to(const Definition& claimant, const Holder& holder, std::int64_t si
   const bool stayed = now.address == old.address && (now.id == old.id || now.port == old.port);
   if (now.service == old.service && (stayed || is_renamed(claimant, held))) return true;  // it has restarted
   if (held.checks.empty() || holder.record.is_foreign()) return true;
-  return held.checks.ttl ? !holder.record.exists() : held.checks.unresponsive(silent_by_ms);
+  return held.checks.ttl ? !holder.record.exists() : held.unresponsive(silent_by_ms);
 }
 
 // Nothing is replaced unless all holders yield.
 Decision claim(const IdRequest& request, const Holders& plain, const Holders& replicas) {
   Decision decision{.instance = request.instance};
   Definition& claimant = decision.instance;
-  claimant.replicated |= has_replica(claimant, replicas);
+  claimant.replicated |= find_replica(claimant, replicas) != nullptr;
   for (const Holder* holder : plain) {
     const Definition& held = holder->definition;
     const bool same = held.is(claimant.instance);
@@ -141,7 +143,7 @@ Decision choose(const Requester& from, Holders candidates) {
 }
 
 // Other hosts may act on an instance, because proxies, scripts and operators do.
-Verdict admit(const IdRequest& request, const Definition& held, const Holders& replicas) {
+Verdict admit(const IdRequest& request, const Definition& held, bool has_replica) {
   const Requester& from = request.from;
   if (request.intent == Intent::kRead) return Verdict::kGranted;
   // A rival's heartbeats would keep a dead instance healthy, and its shutdown would deregister a live one.
@@ -152,9 +154,10 @@ Verdict admit(const IdRequest& request, const Definition& held, const Holders& r
   // Nothing records who else has had the ID of an active check.
   if (request.intent != Intent::kChange)
     return held.checks.ttl && held.checks.ttl->id == request.id ? Verdict::kGranted : Verdict::kOtherReplica;
-  const bool unique = !held.replicated && !has_replica(held, replicas) && !(from.has_held_id && !same_host);
-  const bool exact = unique || request.id != held.plain_id();
-  return exact || !held.checks.only_active() || held.checks.unresponsive() ? Verdict::kGranted : Verdict::kOtherReplica;
+  if (request.id != held.plain_id()) return Verdict::kGranted;
+  if (has_replica) return Verdict::kOtherReplica;  // the instance may have moved, and run as that replica
+  const bool unique = !held.replicated && !(from.has_held_id && !same_host);
+  return unique || !held.checks.only_active() || held.unresponsive() ? Verdict::kGranted : Verdict::kOtherReplica;
 }
 
 }  // namespace
@@ -183,7 +186,10 @@ Decision decide(const IdRequest& request, std::span<const Holder> holders) {
   if (intent == Intent::kClaim || (intent == Intent::kRegister && own.empty())) return claim(request, plain, replicas);
   Decision decision =
       intent == Intent::kRegister ? Decision{Verdict::kQualified} : choose(request.from, own.empty() ? plain : own);
-  if (decision.holder != nullptr) decision.verdict = admit(request, decision.holder->definition, replicas);
+  if (decision.holder != nullptr) {
+    if (own.empty()) decision.replica = find_replica(decision.holder->definition, replicas);
+    decision.verdict = admit(request, decision.holder->definition, decision.replica != nullptr);
+  }
   if (!own.empty() && intent != Intent::kRead) mark_replicated(decision, own.front()->definition, plain);
   return decision;
 }

@@ -59,6 +59,7 @@ struct Decision {
   Definition instance = {};        // that of the request, with what it must remember of the holders
   std::vector<const Holder*> replaced = {};
   std::vector<std::pair<const Holder*, Definition>> marked = {};  // to be stored, whatever the verdict
+  const Holder* replica = nullptr;  // an instance that has the ID of `holder` as `ID@HOST`
 };
 
 // A pure function. The result points into `holders`.

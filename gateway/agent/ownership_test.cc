@@ -83,6 +83,7 @@ TEST(Ownership, DecidesEachRow) {
       {kRegister, {}, {{.rivals = {"c"}}}, "granted rival:c"},
       {kRegister, {"a", "beating", "new"}, {{"a", "beating"}}, "granted; replaces a"},
       {kRegister, {.name = "new"}, {{.name = "old"}}, "granted rival:old; replaces a"},
+      {kRegister, {.name = "new"}, {{}}, "granted; replaces a"},
       {kRegister, {.name = "127.0.0.2"}, {{.name = "old"}}, "taken a; marks a rival:127.0.0.2"},
       {kRegister, {.name = "new"}, {{.host = "b", .name = "old"}}, "qualified b; marks b replicated"},
       // Another host has the ID.
@@ -125,6 +126,8 @@ TEST(Ownership, DecidesEachRow) {
       {kChange, {"b"}, {{}, replica}, "granted b; marks a replicated"},
       {kRead, {"b"}, {{}, replica}, "granted b"},
       {kChange, {"c"}, {{}, replica}, "other replica a"},
+      {kChange, {"c"}, {{"a", "silent"}, replica}, "other replica a"},
+      {kChange, {"c"}, {{"a", "expired"}, replica}, "other replica a"},
       {kChange, {"c"}, {replica}, "unknown"},
       {kChange, {.host = "c", .id = "id@b"}, {replica}, "granted b"},
       {kChange, {"b"}, {{.replicated = true}}, "other replica a"},

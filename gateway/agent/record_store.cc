@@ -22,8 +22,11 @@ std::string RecordStore::encode(const Definition& definition) const {
     if (check.health.level > instance.health.level) instance.health = check.health;
   }
   if (instance.health.level == conclave::HealthLevel::kWarning) instance.weight = definition.warning_weight;
-  // Without heartbeats, nothing would restore Addr after the override is removed.
-  const auto overridden = ttl ? own_.get(conclave::service_override_key(instance)).or_throw() : std::nullopt;
+  instance.health_unknown =
+      instance.health.level != conclave::HealthLevel::kCritical && std::ranges::any_of(active, &ActiveCheck::unprobed);
+  if (instance.health_unknown) instance.health = conclave::Health::warning(kUnprobedReason);
+  if (definition.port.is_taken()) instance.health = definition.port.health();
+  const auto overridden = own_.get(conclave::service_override_key(instance)).or_throw();
   return conclave::encode_service_record(instance, overridden ? overridden->value : "").or_throw();
 }
 

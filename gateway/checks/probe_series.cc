@@ -1,7 +1,6 @@
 #include "gateway/checks/probe_series.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace gateway {
 
@@ -12,16 +11,18 @@ ProbeResult ProbeSeries::add(const ActiveCheck& check, const probe::Outcome& out
   const bool failed = outcome.health.level == conclave::HealthLevel::kCritical;
   const auto witness = outcome.lookup_failed ? connectivity.resolved : connectivity.reached;
   witnessed_ = failed && streak_ < 0 ? std::min(witnessed_ + (witness > previous_ ? 1 : 0), kWitnessesNeeded) : 0;
+  // As in Consul, the thresholds do not apply to the first probe. A takeover continues from the stored result.
+  const bool was_critical = check.health.level == conclave::HealthLevel::kCritical;
+  if (streak_ == 0 && (check.unprobed || (check.failing_since_ms == 0 && (was_critical || !check.responds))))
+    streak_ = failed ? -check.failures : check.successes;
   streak_ = std::clamp(failed ? std::min(streak_, 0) - 1 : std::max(streak_, 0) + 1, -kStreakMax, kStreakMax);
   previous_ = now;
 
   const bool certain = outcome.contact != probe::Outcome::Contact::kNone && !outcome.lookup_failed;
   ProbeResult result{.outcome = outcome, .may_deregister = certain || witnessed_ == kWitnessesNeeded};
-  result.vanished = std::exchange(accepted_, outcome.accepted()) && !outcome.accepted();
   if (failed ? -streak_ >= check.failures : streak_ >= check.successes) {
     result.health = outcome.health;
-  } else if (check.warning_failures != 0 && -streak_ >= check.warning_failures &&
-             check.health.level != conclave::HealthLevel::kCritical) {
+  } else if (check.warning_failures != 0 && -streak_ >= check.warning_failures && !was_critical) {
     result.health = conclave::Health::warning(outcome.health.reason);
   }
   return result;

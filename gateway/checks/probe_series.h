@@ -13,7 +13,6 @@ struct ProbeResult {
   probe::Outcome outcome = {};
   std::optional<conclave::Health> health = std::nullopt;  // empty below the check's thresholds
   bool may_deregister = false;                            // the failure is not the gateway's own
-  bool vanished = false;                                  // nothing accepts connections, unlike at the previous probe
 };
 
 // When the latest probes began that show that this gateway's network and resolver work.
@@ -31,7 +30,6 @@ class ProbeSeries {
  private:
   int streak_ = 0;     // consecutive successes, or, if negative, failures
   int witnessed_ = 0;  // failures of the streak that followed a sign of connectivity
-  bool accepted_ = false;
   std::chrono::steady_clock::time_point previous_ = {};
 };
 

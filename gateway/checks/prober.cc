@@ -1,6 +1,5 @@
 #include "gateway/checks/prober.h"
 
-#include <absl/container/flat_hash_set.h>
 #include <absl/time/clock.h>
 
 #include <utility>
@@ -13,7 +12,6 @@ namespace gateway {
 namespace {
 
 constexpr std::chrono::milliseconds kScheduleTick{100};
-constexpr std::chrono::milliseconds kReviewInterval{500};
 constexpr std::chrono::seconds kRetryDelay{2};
 constexpr std::chrono::seconds kResultAgeMax{10};
 constexpr std::chrono::seconds kOverdueAfter{30};
@@ -22,8 +20,11 @@ constexpr std::chrono::seconds kOverdueAfter{30};
 Edit edit_check(const ActiveCheck& check, std::function<Effect(ActiveCheck&)> change) {
   return [id = check.id, target = check.target, change = std::move(change)](StoredDefinition& stored) {
     const auto own = std::ranges::find(stored.checks.active, id, &ActiveCheck::id);
-    return own != stored.checks.active.end() && own->target == target && !stored.checks.superseded() ? change(*own)
-                                                                                                     : Effect{};
+    if (own == stored.checks.active.end() || own->target != target) return Effect{};
+    const std::vector<std::string> addresses = own->addresses;
+    Effect effect = change(*own);
+    if (own->addresses != addresses && !own->addresses.empty()) stored.port.release();  // its host name has moved
+    return effect;
   };
 }
 
@@ -41,7 +42,7 @@ Prober::Prober(conclave::Client client, const ServiceView& services, ProberSite 
       services_(services),
       site_(std::move(site)),
       log_(std::move(log)),
-      writes_(site_.networks.empty() ? 0 : 8),
+      writes_(site_.networks.empty() ? 1 : 8),
       runner_(site_.networks, nullptr, ca_file),
       thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
@@ -75,7 +76,6 @@ void Prober::run(const std::stop_token& stop) {
   std::unique_ptr<Roster> roster;
   std::shared_ptr<const DefinitionTable> assigned;
   TimePoint next_join;
-  TimePoint next_review;
   while (pause_for(kScheduleTick, stop)) {
     const auto catalog = services_.catalog();
     if (!catalog || (!roster && site_.networks.empty() && catalog->definitions()->services.empty())) continue;
@@ -86,10 +86,6 @@ void Prober::run(const std::stop_token& stop) {
       if (std::exchange(assigned, catalog->definitions()) != catalog->definitions() || roster_changed)
         assign(*assigned, *roster, roster_changed);
       start_due(roster->own_key());
-      if (const TimePoint now = std::chrono::steady_clock::now(); now >= next_review && !roster->own_key().empty()) {
-        next_review = now + kReviewInterval;
-        review(catalog, roster->own_key());
-      }
       if (std::chrono::steady_clock::now() < next_join) continue;
       next_join = std::chrono::steady_clock::now() + kRetryDelay;
       roster->join(stop);
@@ -142,6 +138,7 @@ void Prober::start_due(const std::string& own_key) {
     const bool own = !own_key.empty() && job->prober == own_key;
     if (own) probed.push_back(job->definition.get());
     if (job->prober.empty() || (own && job->overdue(now))) unprobed.push_back(job->definition.get());
+    if ((job->prober.empty() || own) && job->overdue(now) && now >= job->next_mark) mark_unprobed(job);
     if (own && !job->busy && job->due <= now) due.push_back(job);
   }
   probed_ = static_cast<std::size_t>(std::unique(probed.begin(), probed.end()) - probed.begin());
@@ -196,63 +193,20 @@ void Prober::conclude(const SharedJob& job, const probe::Outcome& outcome, TimeP
   });
 }
 
-void Prober::review(const std::shared_ptr<const Catalog>& catalog, const std::string& own_key) {
-  if (probed_ == 0 && unprobed_ == 0) return;
-  const std::int64_t now_ms = absl::ToUnixMillis(absl::Now());
-  const AddressReuse reuse(*catalog, now_ms);
-  const serve::MutexLock lock(mutex_);
-  for (const auto& [key, job] : jobs_) {
-    const Definition& definition = *job->definition;
-    if (job->prober != own_key || !definition.checks.only_active() || job->check != definition.checks.active.data())
-      continue;
-    const PortUse use = reuse.judge(definition);
-    if (use.successor != nullptr || use.shared_with != job->check->port_shared_with || definition.checks.superseded())
-      revise(job, own_key,
-             [use, now_ms, catalog](StoredDefinition& stored) { return apply_port_use(stored, use, now_ms); });
-  }
-  review_unprobed(*catalog, own_key, now_ms);
-}
-
-void Prober::review_unprobed(const Catalog& catalog, const std::string& own_key, std::int64_t now_ms) {
-  const TimePoint now = std::chrono::steady_clock::now();
-  const auto is_late = [&](const Job& job) {
-    return (job.prober.empty() || job.prober == own_key) && job.overdue(now);
-  };
-  absl::flat_hash_set<const Definition*> unprobed;
-  for (const auto& [key, job] : jobs_) {
-    if (job->prober.empty() || is_late(*job) || job->check->withheld) unprobed.insert(job->definition.get());
-  }
-  if (unprobed.empty()) return;
-  absl::flat_hash_set<std::string_view> passing;       // the services that have a probed, usable instance
-  absl::flat_hash_set<std::string_view> passing_here;  // probed by this gateway, which therefore works
-  for (const auto& [key, job] : jobs_) {
-    const conclave::Instance* listed = catalog.find_instance(job->definition->instance);
-    if (unprobed.contains(job->definition.get()) || listed == nullptr || !listed->usable()) continue;
-    passing.insert(listed->service);
-    if (job->prober == own_key && job->check->responds) passing_here.insert(listed->service);
-  }
-  for (const auto& [key, job] : jobs_) {
-    const std::string& service = job->definition->instance.service;
-    const bool withheld = job->check->withheld.has_value();
-    if (withheld ? !passing.contains(service)
-                 : is_late(*job) && passing_here.contains(service) && job->definition->checks.only_active())
-      revise(job, own_key, edit_check(*job->check, [withheld, now_ms](ActiveCheck& stored) {
-               return withhold(stored, !withheld, now_ms);
-             }));
-  }
-}
-
-// If the definition changes first, the next review decides again.
-void Prober::revise(const SharedJob& job, const std::string& own_key, const Edit& edit) {
-  if (job->reviewing || !has_effect(edit, *job->definition)) return;
-  job->reviewing = true;
-  writes_.post([this, job, own_key, reviewed = job->definition, edit, now = std::chrono::steady_clock::now()] {
-    const auto unless_changed = [&](StoredDefinition& stored) {
-      return stored.revision == reviewed->revision ? edit(stored) : Effect{};
+// Heartbeats show whether an instance with a TTL check runs.
+void Prober::mark_unprobed(const SharedJob& job) {
+  const ActiveCheck& check = *job->check;
+  if (check.unprobed || check.health.level == conclave::HealthLevel::kCritical || job->definition->checks.ttl) return;
+  job->next_mark = TimePoint::max();
+  writes_.post([this, job, seen = job->definition, index = &check - job->definition->checks.active.data()] {
+    const auto edit = [&](StoredDefinition& stored) {
+      if (stored.revision != seen->revision) return Effect{};  // a prober may be back
+      stored.checks.active[index].unprobed = true;
+      return Effect{Effect::Kind::kChanged, std::string("has an unknown health: ") + kUnprobedReason};
     };
-    store(own_key, *reviewed, unless_changed, now + kResultAgeMax);
-    const serve::MutexLock relock(mutex_);
-    job->reviewing = false;
+    const bool stored = store("", *seen, edit, std::chrono::steady_clock::now() + kResultAgeMax);
+    const serve::MutexLock lock(mutex_);
+    job->next_mark = std::chrono::steady_clock::now() + (stored ? kRetryDelay : kOverdueAfter);
   });
 }
 
@@ -276,7 +230,7 @@ bool Prober::store(const std::string& own_key, const Definition& definition, con
 void Prober::report(const std::string& problem) {
   if (std::chrono::steady_clock::now() < next_report_.load()) return;
   next_report_ = std::chrono::steady_clock::now() + std::chrono::seconds(10);
-  log_("cannot run active checks, which keep their last results: " + problem);
+  log_("cannot update active checks, which keep their last results: " + problem);
 }
 
 }  // namespace gateway

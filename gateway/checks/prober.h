@@ -19,7 +19,7 @@ namespace gateway {
 
 inline constexpr std::size_t kProbesInFlightMax = 1000;
 
-// Without networks, it refuses active checks, and only counts those that no gateway runs.
+// Without networks, it refuses active checks, and only marks those that no gateway runs.
 class Prober {
  public:
   Prober(conclave::Client client, const ServiceView& services, ProberSite site, const std::string& ca_file, Log log);
@@ -40,9 +40,9 @@ class Prober {
     TimePoint due = {};
     TimePoint concluded = {};  // when the stored result was last confirmed
     ProbeSeries series = {};
-    bool reached = false;    // a probe found an allowed address
-    bool busy = false;       // a probe or the write of its result is in flight
-    bool reviewing = false;  // the write of a review is in flight
+    bool reached = false;      // a probe found an allowed address
+    bool busy = false;         // a probe or the write of its result is in flight
+    TimePoint next_mark = {};  // the earliest attempt to mark it as unprobed
 
     bool overdue(TimePoint now) const;
   };
@@ -53,11 +53,7 @@ class Prober {
   void assign(const DefinitionTable& table, const Roster& roster, bool roster_changed);
   void start_due(const std::string& own_key);
   void conclude(const SharedJob& job, const probe::Outcome& outcome, TimePoint started);
-  // Draws the conclusions that no single probe yields. Heartbeats show whether instances with a TTL check run.
-  void review(const std::shared_ptr<const Catalog>& catalog, const std::string& own_key);
-  void review_unprobed(const Catalog& catalog, const std::string& own_key, std::int64_t now_ms)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void revise(const SharedJob& job, const std::string& own_key, const Edit& edit) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void mark_unprobed(const SharedJob& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool store(const std::string& own_key, const Definition& definition, const Edit& edit, TimePoint deadline);
   void report(const std::string& problem);
 
@@ -74,7 +70,7 @@ class Prober {
   std::size_t in_flight_ ABSL_GUARDED_BY(mutex_) = 0;
   Connectivity connectivity_ ABSL_GUARDED_BY(mutex_);
   absl::InsecureBitGen random_ ABSL_GUARDED_BY(mutex_);
-  WorkQueue writes_;  // holds at most one result and one review for each check
+  WorkQueue writes_;  // holds at most one result and one mark for each check
   probe::Runner runner_;
   std::jthread thread_;
 };

@@ -1,4 +1,4 @@
-// Stores what a gateway learns about instances with active checks, as the gateway's user. Calls with a client block,
+// Stores what a gateway learns about instances, as the gateway's user. Calls with a client block,
 // and throw conclave::Exception.
 #pragma once
 
@@ -7,7 +7,6 @@
 #include <string>
 
 #include "conclave/client.h"
-#include "gateway/checks/address_reuse.h"
 #include "gateway/checks/probe_series.h"
 #include "gateway/support/text.h"
 
@@ -22,13 +21,9 @@ struct Effect {
 };
 
 Effect apply_result(ActiveCheck& check, const ProbeResult& result, std::int64_t now_ms);
-// Makes an instance that has a successor critical, and deregisters it soon after.
-Effect apply_port_use(Definition& definition, const PortUse& use, std::int64_t now_ms);
-// Makes a check that no gateway runs critical, or gives it its last result back.
-Effect withhold(ActiveCheck& check, bool withheld, std::int64_t now_ms);
 
 // Applies `edit` to the current definition of `probed`, unless that is gone or has moved, and restores a missing
-// record. kAborted: the instance changed meanwhile, or the gateway's key in the roster, `prober`, is gone.
+// record. kAborted: the instance changed meanwhile, or the gateway's key in the roster, `prober`, is given and gone.
 using Edit = std::function<Effect(StoredDefinition&)>;
 void store_edit(const conclave::Client& client, const std::string& prober, const Definition& probed, const Edit& edit,
                 const Log& log);

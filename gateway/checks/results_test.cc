@@ -10,45 +10,22 @@ using Contact = probe::Outcome::Contact;
 
 probe::Outcome failure_with(Contact contact) { return {.health = conclave::Health::critical("x"), .contact = contact}; }
 
-TEST(Results, AnOutageBeginsWithoutAConnectionOrAMinuteAfterAFailedStart) {
-  ActiveCheck check;
-  const auto outage_after = [&](Contact contact, std::int64_t now_ms) {
-    apply_result(check, {failure_with(contact), conclave::Health::critical("x")}, now_ms);
-    return std::vector{check.outage.from_ms, check.outage.until_ms};
-  };
-  EXPECT_EQ(outage_after(Contact::kRefused, 1000), (std::vector<std::int64_t>{0, 0}));
-  EXPECT_EQ(outage_after(Contact::kRefused, 61'000), (std::vector<std::int64_t>{0, 0}));
-  EXPECT_EQ(outage_after(Contact::kRefused, 62'000), (std::vector<std::int64_t>{62'000, 0}));
-  EXPECT_EQ(outage_after(Contact::kNone, 63'000), (std::vector<std::int64_t>{62'000, 0}));
-  EXPECT_EQ(outage_after(Contact::kResponse, 64'000), (std::vector<std::int64_t>{62'000, 64'000}));
-  EXPECT_EQ(outage_after(Contact::kNone, 65'000), (std::vector<std::int64_t>{65'000, 0}));
-}
-
-TEST(Results, AProcessThatOnlyHangsHasNoOutage) {
-  ActiveCheck check;
-  check.failures = 2;
-  ProbeSeries series;
-  const auto apply = [&](const probe::Outcome& outcome, std::int64_t now_ms) {
-    return apply_result(check, series.add(check, outcome, {}, {}), now_ms).kind;
-  };
-  apply({.contact = Contact::kResponse}, 1000);
-  EXPECT_EQ(apply(failure_with(Contact::kAccepted), 2000), Effect::Kind::kNone);
-  apply(failure_with(Contact::kAccepted), 3000);
-  EXPECT_FALSE(check.responds);
-  EXPECT_EQ(check.outage.from_ms, 0);
-  apply(failure_with(Contact::kRefused), 4000);
-  EXPECT_EQ(check.outage.from_ms, 4000);
-}
-
-TEST(Results, AnUnprobedCheckBeginsAnOutageAndGetsItsResultBack) {
-  ActiveCheck check;
-  apply_result(check, {{.contact = Contact::kResponse}, conclave::Health::warning("x")}, 1000);
-  withhold(check, true, 2000);
-  EXPECT_EQ(check.health, conclave::Health::critical("no gateway runs the check"));
-  EXPECT_EQ(check.outage.from_ms, 2000);
-  EXPECT_FALSE(Checks{.active = {check}}.unresponsive());  // it keeps its ID
-  withhold(check, false, 3000);
-  EXPECT_EQ(check.health.level, conclave::HealthLevel::kWarning);
+TEST(Results, OnlyTheFirstProbeOfACheckIgnoresItsThresholds) {
+  const probe::Outcome success{.contact = Contact::kResponse};
+  const probe::Outcome failure = failure_with(Contact::kRefused);
+  for (const bool passes : {true, false}) {
+    ActiveCheck check;
+    check.health = passes ? failure.health : success.health;
+    check.successes = check.failures = 3;
+    const auto passes_after = [&](const probe::Outcome& outcome) {  // at a gateway that has just taken over
+      apply_result(check, ProbeSeries().add(check, outcome, {}, {}), 1000);
+      return check.shown_health().level == conclave::HealthLevel::kPassing;
+    };
+    EXPECT_EQ(passes_after(passes ? success : failure), passes);
+    EXPECT_EQ(passes_after(passes ? failure : success), passes);
+    check.unprobed = true;
+    EXPECT_EQ(passes_after(passes ? failure : success), !passes);
+  }
 }
 
 TEST(Results, SilenceDeregistersOnlyAfterTwoSignsOfConnectivity) {

@@ -12,6 +12,8 @@
 
 namespace gateway {
 
+inline constexpr const char* kUnprobedReason = "no gateway runs the check";
+
 struct NamedCheck {
   std::string id = {};
   std::string name = {};
@@ -26,12 +28,6 @@ struct TtlCheck : NamedCheck {
   std::chrono::seconds ttl{};
 };
 
-// From the first probe without a connection to the next one with a response, in Unix time.
-struct Outage {
-  std::int64_t from_ms = 0;   // zero: there was none since the last registration
-  std::int64_t until_ms = 0;  // zero while it lasts
-};
-
 struct ActiveCheck : NamedCheck {
   probe::Target target = {};
   std::chrono::seconds interval{};
@@ -42,13 +38,11 @@ struct ActiveCheck : NamedCheck {
   // The host and the --check-networks of the gateway that accepted it.
   std::string gateway_host = {};
   std::string networks = {};
-  bool responds = false;  // to the last probe, with any status
-  Outage outage = {};
-  std::vector<std::string> addresses = {};                       // the last known ones of a host name
-  std::optional<conclave::HealthLevel> withheld = std::nullopt;  // the last result, while it is too old to count
-  // An instance's first check has these, so that instances without active checks need no memory for them.
-  std::vector<std::string> port_shared_with = {};  // the services that have run at its address and port beside it
-  std::int64_t superseded_ms = 0;                  // when it was found that another instance has taken those, or zero
+  bool responds = false;                    // to the last probe, with any status
+  bool unprobed = false;                    // no gateway runs it, so `health` is too old to count
+  std::vector<std::string> addresses = {};  // the last known ones of a host name
+
+  conclave::Health shown_health() const { return unprobed ? conclave::Health::warning(kUnprobedReason) : health; }
 };
 
 struct Checks {
@@ -57,19 +51,27 @@ struct Checks {
 
   bool empty() const { return !ttl && active.empty(); }
   bool only_active() const { return !ttl && !active.empty(); }
-  bool superseded() const { return !active.empty() && active.front().superseded_ms != 0; }
-  // Whether all active checks were already failing at `by_ms`, and now get no response.
-  bool unresponsive(std::int64_t by_ms = INT64_MAX) const {
-    return std::ranges::all_of(active, [&](const ActiveCheck& check) {
-      return check.failing_since_ms != 0 && check.failing_since_ms <= by_ms && !check.responds;
-    });
-  }
   bool has(const std::string& id) const {
     return (ttl && ttl->id == id) || std::ranges::count(active, id, &ActiveCheck::id) != 0;
   }
   void remove(const std::string& id) {
     if (ttl && ttl->id == id) ttl.reset();
     std::erase_if(active, [&](const ActiveCheck& check) { return check.id == id; });
+  }
+};
+
+// What is known about other instances at the same address and port.
+struct PortUse {
+  std::vector<std::string> shared_with = {};  // the services that have registered there together with the instance
+  std::string taken_by = {};                  // SERVICE/ID of a newer registration, or empty
+  std::int64_t taken_ms = 0;                  // the time of that registration
+
+  bool operator==(const PortUse&) const = default;
+  bool is_taken() const { return !taken_by.empty(); }
+  void release() { *this = {shared_with}; }
+  conclave::Health health() const {
+    return conclave::Health::critical("the newer instance " + taken_by +
+                                      " has the address and port; to share them, register both again together");
   }
 };
 
@@ -84,9 +86,17 @@ struct Definition {
   // The other users that have had the same ID or CheckID. Their requests mean their own instance, even once it is gone.
   std::vector<std::string> shared_with = {};
   int warning_weight = 0;
-  bool scoped = false;      // another user has the same ID or CheckID, so its keys include the service
-  bool replicated = false;  // other hosts have had the same ID, as `ID@HOST`
+  bool scoped = false;             // another user has the same ID or CheckID, so its keys include the service
+  bool replicated = false;         // other hosts have had the same ID, as `ID@HOST`
+  std::int64_t registered_ms = 0;  // of the latest registration, in Unix time
+  PortUse port = {};
 
+  // Whether it had lost its port by `by_ms`, or all active checks were failing then, and now get no response.
+  bool unresponsive(std::int64_t by_ms = INT64_MAX) const {
+    return (port.is_taken() && port.taken_ms <= by_ms) || std::ranges::all_of(checks.active, [&](const auto& check) {
+             return check.failing_since_ms != 0 && check.failing_since_ms <= by_ms && !check.responds;
+           });
+  }
   bool is(const conclave::Instance& named) const {
     return instance.service == named.service && instance.id == named.id;
   }

@@ -50,11 +50,8 @@ nlohmann::json encode_active_check(const ActiveCheck& check) {
   if (!check.target.follow_redirects) value["disable_redirects"] = true;
   if (check.warning_failures != 0) value["warning_failures"] = check.warning_failures;
   if (check.responds != output_implies_response(check.health.reason)) value["responds"] = check.responds;
-  if (check.outage.from_ms != 0) value["outage_ms"] = {check.outage.from_ms, check.outage.until_ms};
   if (!check.addresses.empty()) value["addresses"] = check.addresses;
-  if (check.withheld) value["withheld"] = status_name(*check.withheld);
-  if (!check.port_shared_with.empty()) value["port_shared_with"] = check.port_shared_with;
-  if (check.superseded_ms != 0) value["superseded_ms"] = check.superseded_ms;
+  if (check.unprobed) value["unprobed"] = true;
   return value;
 }
 
@@ -75,14 +72,22 @@ ActiveCheck decode_active_check(const nlohmann::json& value) {
   check.networks = value.at("networks");
   check.warning_failures = value.value("warning_failures", 0);
   check.responds = value.value("responds", output_implies_response(check.health.reason));
-  if (const auto outage = value.find("outage_ms"); outage != value.end()) check.outage = {outage->at(0), outage->at(1)};
   check.addresses = value.value("addresses", std::vector<std::string>());
-  if (value.contains("withheld")) check.withheld = parse_status(value.at("withheld"));
-  check.port_shared_with = value.value("port_shared_with", std::vector<std::string>());
-  check.superseded_ms = value.value("superseded_ms", std::int64_t{0});
+  check.unprobed = value.value("unprobed", value.contains("withheld"));
+  if (value.contains("withheld")) check.health = {parse_status(value.at("withheld"))};
   probe::validate(check.target).or_throw();
   if (check.interval.count() < 1) throw std::runtime_error("interval_s is not positive");
   return check;
+}
+
+// Release 0.5.0 stored this in the first active check.
+PortUse decode_port_use(const nlohmann::json& definition) {
+  const nlohmann::json& first = definition.value("/active_checks/0"_json_pointer, nlohmann::json::object());
+  PortUse use{definition.value("port_shared_with", first.value("port_shared_with", std::vector<std::string>()))};
+  if (definition.contains("port_taken"))
+    std::tie(use.taken_by, use.taken_ms) = definition.at("port_taken").get<std::pair<std::string, std::int64_t>>();
+  if (first.contains("superseded_ms")) return {use.shared_with, "of another service", first.at("superseded_ms")};
+  return use;
 }
 
 }  // namespace
@@ -126,6 +131,9 @@ std::string encode_definition(const Definition& definition) {
   if (!definition.registered_by.empty()) value["registered_by"] = definition.registered_by;
   if (!definition.shared_with.empty()) value["shared_with"] = definition.shared_with;
   if (definition.replicated) value["replicated"] = true;
+  if (definition.registered_ms != 0) value["registered_ms"] = definition.registered_ms;
+  if (!definition.port.shared_with.empty()) value["port_shared_with"] = definition.port.shared_with;
+  if (definition.port.is_taken()) value["port_taken"] = {definition.port.taken_by, definition.port.taken_ms};
   if (ttl) value["check"] = encode_check(*ttl, !active.empty(), {{"ttl_s", ttl->ttl.count()}});
   for (const ActiveCheck& check : active) value["active_checks"].push_back(encode_active_check(check));
   return value.dump();
@@ -146,7 +154,9 @@ StoredDefinition decode_definition(const conclave::KeyValue& kv) try {
                         .shared_with = value.value("shared_with", std::vector<std::string>()),
                         .warning_weight = value.at("warning_weight"),
                         .scoped = id != name,
-                        .replicated = value.value("replicated", false)};
+                        .replicated = value.value("replicated", false),
+                        .registered_ms = value.value("registered_ms", std::int64_t{0}),
+                        .port = decode_port_use(value)};
   if (definition_key(definition) != kv.key) throw std::runtime_error("its key names another service");
   if (const auto check = value.find("check"); check != value.end())
     definition.checks.ttl = TtlCheck{decode_check(*check), std::chrono::seconds(check->at("ttl_s").get<int>())};

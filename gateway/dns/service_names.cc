@@ -90,8 +90,11 @@ Pool ServiceNames::build_pool(const Service& service, const std::string& tag, ld
   std::vector<std::uint64_t> weights;
   absl::flat_hash_map<std::tuple<std::string, ldns_rr_type, std::uint16_t>, std::size_t> positions;
   bool has_ip_address = false;
+  const auto matches = [&](const conclave::Instance& instance) { return tag.empty() || instance.has_tag(tag); };
+  const bool needs_standby =
+      std::ranges::none_of(service.list->instances, [&](const auto& one) { return one.usable() && matches(one); });
   for (const conclave::Instance& instance : service.list->instances) {
-    if (!instance.usable() || (!tag.empty() && !instance.has_tag(tag))) continue;
+    if (!(needs_standby ? instance.standby : instance.usable()) || !matches(instance)) continue;
     std::vector<Endpoint> endpoints = endpoints_of(instance.address, start, pool);
     has_ip_address |= !endpoints.empty() && endpoints[0].type != LDNS_RR_TYPE_CNAME;
     if (type != LDNS_RR_TYPE_SRV) std::erase_if(endpoints, [&](const Endpoint& each) { return each.type != type; });

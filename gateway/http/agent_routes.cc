@@ -95,17 +95,18 @@ JsonFields check_fields(const Catalog& catalog, const Definition& definition) {
   const auto& [ttl, active] = definition.checks;
   const conclave::Instance instance = current_state(catalog, definition);
   std::vector<Check> checks = checks_of(instance);
+  const conclave::Health overall = checks.front().health;
   checks.erase(checks.begin());
   if (!checks.empty() && !definition.maintenance_reason.empty()) checks[0].notes = definition.maintenance_reason;
   const bool combined = !active.empty() && catalog.find_instance(instance) != nullptr;
-  if (ttl) checks.push_back({ttl->id, ttl->name, "ttl", combined ? ttl->health : instance.health, ttl->notes});
+  if (ttl) checks.push_back({ttl->id, ttl->name, "ttl", combined ? ttl->health : overall, ttl->notes});
   for (const ActiveCheck& check : active) {
     const std::string& url = check.target.url;
     checks.push_back({check.id, check.name,
                       url.starts_with("tcp")    ? "tcp"
                       : url.starts_with("grpc") ? "grpc"
                                                 : "http",
-                      check.health, check.notes});
+                      definition.port.is_taken() ? definition.port.health() : check.shown_health(), check.notes});
   }
   JsonFields fields;
   for (const Check& check : checks) fields.emplace_back(check.id, check_json(instance, check, 0));

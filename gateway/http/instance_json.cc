@@ -23,6 +23,12 @@ std::string meta_json(const conclave::Instance& instance, const char* tagged_nam
   return absl::Substitute(R"($0,"$1":$2)", json_object(meta), tagged_name, tagged);
 }
 
+// Proxies choose instances by this status.
+conclave::Health shown_health(const conclave::Instance& instance) {
+  return instance.standby ? conclave::Health::critical("its health is unknown, and other instances are usable")
+                          : instance.health;
+}
+
 std::string node_fields(const conclave::Instance& instance, Index index, const std::string& datacenter) {
   return absl::Substitute(
       R"("ID":"","Node":$0,"Address":$0,"Datacenter":$1,"TaggedAddresses":{},"CreateIndex":$2,"ModifyIndex":$2)",
@@ -36,7 +42,7 @@ std::vector<Check> checks_of(const conclave::Instance& instance) {
   checks.push_back({.id = "service:" + instance.id,
                     .name = "Service '" + instance.service + "' check",
                     .type = "ttl",
-                    .health = instance.health,
+                    .health = shown_health(instance),
                     .notes = instance.expiry_protected ? "expired, but kept by expiry protection" : ""});
   if (instance.draining || instance.weight == 0) {
     checks.push_back({.id = "_service_maintenance:" + instance.id,
@@ -103,7 +109,7 @@ std::string prometheus_target_json(const conclave::Instance& instance) {
   add("id", instance.id);
   add("zone", instance.zone);
   add("version", instance.version);
-  add("health", status_name(instance.health.level));
+  add("health", status_name(shown_health(instance).level));
   add("draining", instance.draining ? "true" : "false");
   if (!instance.tags.empty()) add("tags", "," + absl::StrJoin(instance.tags, ",") + ",");
   for (const auto& [name, value] : instance.metadata) add("metadata_" + name, value);

@@ -34,7 +34,13 @@ std::string instances_json(const Call& call, std::span<const Service> services, 
     std::stable_partition(selected.begin(), selected.end(),
                           [&](const auto& entry) { return entry.first->address == near; });
   std::string json = "[";
-  for (const auto& [instance, service] : selected) append(json, *instance, *service);
+  const bool needs_standby =
+      services.size() == 1 && std::ranges::none_of(selected, [](const auto& entry) { return entry.first->usable(); });
+  for (const auto& [instance, service] : selected) {
+    std::optional<conclave::Instance> promoted;
+    if (needs_standby && instance->standby) promoted.emplace(*instance).standby = false;
+    append(json, promoted ? *promoted : *instance, *service);
+  }
   json += ']';
   return json;
 }

@@ -19,7 +19,8 @@ std::vector<conclave::Instance> expired_of(const std::string& name, const concla
   const auto found = table.services.find(name);
   if (found == table.services.end()) return expired;
   for (const auto& definition : found->second) {
-    if (definition->created <= table.settled && find_in(list, definition->instance.id) == nullptr)
+    if (!definition->checks.empty() && definition->created <= table.settled &&
+        find_in(list, definition->instance.id) == nullptr)
       expired.push_back(definition->expired());
   }
   return expired;

@@ -26,7 +26,6 @@ inline constexpr int kConsulWeightUnit = 100;
 // The divisor that gives the weights in Consul's unit, or 1 if that would change their proportions.
 int weight_unit_of(std::span<const conclave::Instance> instances);
 
-// The definitions that have a check.
 struct DefinitionTable {
   using Definitions = std::vector<std::shared_ptr<const StoredDefinition>>;
   std::map<std::string, Definitions> services = {};  // each sorted by ID

@@ -83,8 +83,7 @@ void DefinitionView::refresh() {
   }
   if (!loaded && next.revision == table_->revision && next.settled == table_->settled) return;
   snapshot.for_each([&](const conclave::Informed<StoredDefinition>& found) {
-    if (!found.value.checks.empty())
-      next.services[found.value.instance.service].emplace_back(snapshot.find(found.key), &found.value);
+    next.services[found.value.instance.service].emplace_back(snapshot.find(found.key), &found.value);
   });
   for (auto& [service, definitions] : next.services) {  // a scoped key can sort differently from its ID
     if (!std::ranges::is_sorted(definitions, {}, DefinitionTable::id_of))

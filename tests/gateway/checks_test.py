@@ -187,8 +187,10 @@ class Results(ChecksTest):
         self.expect("c", "critical", "503")
         self.expect("silent", "critical", "Timeout")
         self.assertEqual([record.get("lease", 0) for record in self.stored()], [0] * 4)
-        before = self.stored("/")
+        records = self.stored()
         self.register("a")
+        self.assertEqual(self.stored(), records)
+        before = self.stored("/")
         self.backend.wait_for_probes(*"abc", count=2)
         self.assertEqual(self.stored("/"), before)
         self.backend.statuses = {"/a": 500}
@@ -197,18 +199,25 @@ class Results(ChecksTest):
     def test_thresholds_count_consecutive_results(self):
         responses = self.backend.statuses["/a"] = queue.Queue()
         self.register("a", Status="passing", FailuresBeforeCritical=2, SuccessBeforePassing=2)
-        steps = [(500, "passing"), (200, "passing"), (500, "passing"), (500, "critical"), (200, "critical"), (200, "passing")]
+        steps = [(200, "passing"), (500, "passing"), (200, "passing"), (500, "passing"), (500, "critical"), (200, "critical"), (200, "passing")]
         for number, (status, health) in enumerate(steps, 1):
             responses.put(status)
             until(lambda number=number: len(self.backend.requests["/a"]) > number)
             record = json.loads(self.ctl("get", "/services/web/a", "--print-value-only"))
             self.assertEqual(record["health"]["level"], health, number)
 
+    def test_the_first_probe_decides(self):
+        self.backend.statuses["/b"] = 500
+        self.register("a", Interval="1h", SuccessBeforePassing=3)
+        self.register("b", Interval="1h", Status="passing", FailuresBeforeCritical=3)
+        self.expect("a", "passing")
+        self.expect("b", "critical", "500")
+
     def test_failures_before_warning(self):
         self.put(REGISTER, self.body("a", FailuresBeforeWarning=3, FailuresBeforeCritical=2), 400, "higher than")
         responses = self.backend.statuses["/a"] = queue.Queue()
         self.register("a", Status="passing", FailuresBeforeWarning=2, FailuresBeforeCritical=3, SuccessBeforePassing=2)
-        steps = [(500, "passing"), (500, "warning"), (500, "critical"), (200, "critical"), (500, "critical"), (500, "critical")]
+        steps = [(200, "passing"), (500, "passing"), (500, "warning"), (500, "critical"), (200, "critical"), (500, "critical"), (500, "critical")]
         for number, (status, health) in enumerate(steps, 1):
             responses.put(status)
             until(lambda number=number: len(self.backend.requests["/a"]) > number)
@@ -322,6 +331,18 @@ class Results(ChecksTest):
         for path, listed in [("maintenance/a?enable=true", ()), ("maintenance/a?enable=false", ("a",)), ("deregister/a", ())]:
             self.put(f"/v1/agent/service/{path}", source="127.0.0.9")
             self.expect_passing(*listed)
+
+    def test_the_plain_id_of_an_instance_that_has_moved_is_ambiguous(self):
+        old, new = "127.0.0.2", "127.0.0.3"
+        self.put(REGISTER, self.body("a", old), source=old)
+        self.expect("a", "critical", "connect")
+        self.put(REGISTER, self.body("a", new, HTTP=f"http://{self.enterContext(Backend(new)).address}/"), source=new)
+        moved, port = f"a@{new}@{socket.gethostname()}", self.backend.server_port
+        for path in ("maintenance/a?enable=true", "deregister/a"):
+            self.put(f"/v1/agent/service/{path}", None, 409, f'"web/a" at "{old}:{port}" and "web/{moved}" at "{new}:{port}"')
+        self.expect_passing(moved)
+        self.put(f"/v1/agent/service/maintenance/{moved}?enable=true")
+        self.expect_passing()
 
     def test_a_late_request_of_a_former_holder_does_not_remove_the_next(self):
         first, second, runner = "127.0.0.2", "127.0.0.3", "127.0.0.9"

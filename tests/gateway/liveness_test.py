@@ -8,6 +8,7 @@ import time
 import unittest
 from pathlib import Path
 
+from accounts import add_user, enable_auth, password, prefix
 from checks_test import LOOPBACK, REGISTER, Backend, ChecksTest
 from ctl_harness import Ctl
 from gateway_case import until
@@ -15,6 +16,7 @@ from gateway_harness import Gateway
 from ports import reserve_port
 
 A, B, C = "127.0.0.2", "127.0.0.3", "127.0.0.4"
+TOGETHER = 2.0  # seconds between two registrations of one process
 
 
 class Fleet(ChecksTest):
@@ -25,12 +27,12 @@ class Fleet(ChecksTest):
         self.port = reserve_port()
         self.names = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def start(self, networks=LOOPBACK):
+    def start(self, *options):
         """The gateway's resolver fails while its file `fault` exists."""
         fault = Path(self.enterContext(tempfile.TemporaryDirectory())) / "fault"
         self.gateway = self.enterContext(Gateway(Ctl(self.members, env={
             "LD_PRELOAD": os.environ["TEST_RESOLVER"], "TEST_NAMES": str(self.names), "TEST_RESOLVER_FAULT": str(fault),
-            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}), networks))
+            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}), *(options or [LOOPBACK])))
         self.gateway.fault = fault
         return self.gateway
 
@@ -65,73 +67,110 @@ class Fleet(ChecksTest):
 
 
 class AddressReuse(Fleet):
-    def swap(self, interval, while_down):
-        self.start()
-        processes = self.listen(A), self.listen(B)
-        self.announce("orders", A, Interval=interval)
-        self.announce("billing", B, Interval=interval)
-        self.expect_dns(orders=[A], billing=[B])
-        time.sleep(1.1)  # registrations within a second may come from one process
-        for process in processes:
-            process.server_close()
-        while_down()
-        for service, host in (("orders", B), ("billing", A)):
-            self.listen(host)
-            self.announce(service, host, Interval=interval)
-        until(lambda: [self.addresses(service, "") for service in ("orders", "billing")] == [[B], [A]])
-        self.expect_dns(orders=[B], billing=[A])
-        until(lambda: "has lost its address and port" in self.gateway.log())
+    def later(self):
+        time.sleep(TOGETHER + 0.1)
 
-    def test_swapped_addresses_after_a_crash(self):
-        self.swap("1s", lambda: self.expect_dns(orders=[], billing=[]))
-
-    def test_swapped_addresses_between_two_probes(self):
-        self.swap("1h", lambda: None)
-
-    def test_a_newcomer_that_registers_before_it_listens_at_the_address_of_a_host_name(self):
-        self.start()
-        (self.names / "old.test").write_text(A)
-        process = self.listen(A)
-        self.announce("orders", A, address="old.test")
-        until(lambda: self.addresses("orders"))
-        time.sleep(1.1)  # registrations within a second may come from one process
-        process.server_close()
-        self.announce("billing", A)
-        until(lambda: not self.addresses("orders"))
-        self.listen(A)
-        self.expect("orders-8080", "critical", "another instance")
-        self.expect_dns(orders=[], billing=[A])
-
-    def test_a_port_stays_shared_through_restarts(self):
-        self.start()
-        processes = {}
-        for host, services in ((A, ("orders", "admin")), (B, ("admin", "orders")), (C, ("orders",))):
-            processes[host] = self.listen(host)
+    def together(self, host, *services):
+        """Registers them until the machine was fast enough."""
+        def attempt():
+            begin = time.monotonic()
             for service in services:
                 self.announce(service, host)
-                time.sleep(1.1)
-        until(lambda: sum("port_shared_with" in one["active_checks"][0] for one in self.definitions()) == 4)
-        self.put("/v1/agent/service/deregister/orders-8080", source=A)  # a script has registered admin, once
-        processes[A].server_close()
-        self.expect_dns(orders=[B, C], admin=[B])
-        restarted = self.listen(A)
-        self.announce("orders", A)
-        restarted.wait_for_probes("health", count=6)
-        self.expect_dns(orders=[A, B, C], admin=[A, B])
+            return time.monotonic() - begin < TOGETHER
+        until(attempt)
 
-    def test_an_instance_that_registers_again_comes_back(self):
+    def test_a_reuse_between_two_probes(self):
         self.start()
         process = self.listen(A)
-        self.announce("orders", A)
+        self.announce("shop", A, Interval="1h")
+        self.expect_dns(shop=[A])
+        self.later()
+        process.server_close()
+        self.listen(A)
+        self.announce("billing", A, Interval="1h")
+        self.expect_dns(shop=[], billing=[A])
+        self.expect("shop-8080", "critical", "billing/billing-8080 has the address and port")
+        self.assertEqual(self.addresses("shop"), [])
+        self.assertIn("critical", self.ctl("get", "/services/shop/shop-8080"))
+        until(lambda: "billing/billing-8080 has the address and port" in self.gateway.log())
+
+    def test_an_instance_stays_registered_and_critical_until_it_registers_again(self):
+        self.start()
+        process = self.listen(A)
+        self.announce("orders", A, DeregisterCriticalServiceAfter="1m")
         self.expect_dns(orders=[A])
         process.server_close()
         self.expect_dns(orders=[])
+        self.later()
         process = self.listen(A)
+        self.announce("admin", A)
+        self.expect("orders-8080", "critical", "admin")
+        key = "/gateway/v1/instances/orders-8080"
+        definition = json.loads(self.ctl("get", key, "--print-value-only"))
+        definition["port_taken"][1] -= 3_600_000
+        self.members[0].put(key, json.dumps(definition))
+        self.put("/v1/agent/service/deregister/admin-8080", source=A)
+        process.wait_for_probes("health", count=4)
+        self.assertEqual((self.addresses("orders"), self.addresses("orders", "")), ([], [A]))
+        self.together(A, "admin", "orders")
+        self.expect_dns(orders=[A], admin=[A])
+
+    def test_an_instance_that_registers_again_takes_the_port_back(self):
+        self.start()
+        self.listen(A)
+        for newer, older in (("shop", "billing"), ("billing", "shop"), ("shop", "billing")):
+            self.later()
+            self.announce(newer, A)
+            self.expect_dns(**{newer: [A], older: []})
+
+    def test_a_newcomer_at_the_address_of_a_host_name(self):
+        self.start()
+        name = self.names / "old.test"
+        name.write_text(A)
+        for host in (A, B):
+            self.listen(host)
+        self.announce("orders", A, address="old.test")
+        until(lambda: self.addresses("orders"))
+        self.later()
         self.ctl.start(self, "service", "register", "sdk", f"{A}:{self.port}")
-        self.expect("orders-8080", "critical", "another instance")
-        self.announce("orders", A)
-        process.wait_for_probes("health", count=3)
-        self.expect_dns(orders=[A], sdk=[A])
+        self.expect("orders-8080", "critical", "sdk/")
+        name.write_text(B)
+        self.expect("orders-8080", "passing")
+
+    def test_a_port_stays_shared_through_restarts(self):
+        self.start()
+        process = self.listen(A)
+        self.together(A, "orders", "admin")
+        self.announce("metrics", A, HTTP=f"http://{A}:{self.port}/metrics")
+        until(lambda: any("orders" in one.get("port_shared_with", ()) for one in self.definitions()))
+        self.put("/v1/agent/service/deregister/orders-8080", source=A)  # a script has registered admin, once
+        for service in ("orders", "admin"):
+            self.later()
+            self.announce(service, A)
+            process.wait_for_probes("health", count=4)
+            self.expect_dns(orders=[A], admin=[A], metrics=[A])
+
+    def test_instances_without_active_checks(self):
+        self.start("--datacenter=dc1")
+        for service, check in (("plain", None), ("beating", {"TTL": "1h", "Status": "passing"}), ("newest", None)):
+            self.later()
+            self.put(REGISTER, {"Name": service, "Address": A, "Port": 80, "Check": check})
+        self.expect_dns(plain=[], beating=[], newest=[A])
+        self.put("/v1/agent/check/pass/service:beating")  # it still runs
+        self.put(REGISTER, {"Name": "witness", "Address": B, "Port": 80})
+        self.later()
+        self.put(REGISTER, {"Name": "other", "Address": B, "Port": 80})
+        self.expect_dns(witness=[], plain=[], beating=[A], newest=[A])
+
+    def test_one_user_cannot_take_the_port_of_another(self):
+        for user in ("red", "blue"):
+            add_user(self.members[0], user, readwrite=prefix(f"/services/{user}"))
+        enable_auth(self.members[0])
+        self.start(LOOPBACK, f"--user=root:{password('root')}", "--anonymous-dns")
+        for user, service in (("red", "red"), ("blue", "blue-old"), ("blue", "blue-new")):
+            self.later()
+            self.put(REGISTER, {"Name": service, "Address": A, "Port": 80}, source=A, X_Consul_Token=f"{user}:{password(user)}")
+        self.expect_dns(**{"blue-old": [], "blue-new": [A], "red": [A]})
 
 
 class Probers(Fleet):
@@ -176,35 +215,30 @@ class Probers(Fleet):
         (self.names / "other.test").write_text(B)
         self.check_witness_is_needed("web.test", "other.test")
 
-    def test_an_unprobed_instance_leaves_while_probed_ones_pass(self):
+    def test_an_unprobed_instance_is_used_only_while_no_probed_one_passes(self):
         lost = self.start(f"--check-networks={A}/32")
         process = self.listen(A)
         for service in ("web", "alone"):
             self.announce(service, A, Timeout="2s")
+        self.start("--datacenter=dc1")  # it runs no checks
+        self.expect_dns(web=[A], alone=[A])
+        lost.kill()
+        process.server_close()
+        self.expect("alone-8080", "warning", "no gateway runs the check")
+        until(lambda: self.addresses("alone") + self.addresses("web") == [])
+        self.expect_dns(web=[A], alone=[A])
+
         self.start(f"--check-networks={B}/32")
         probed = self.listen(B)
         self.announce("web", B)
-        self.expect_dns(web=[A, B], alone=[A])
-        # An instance of which only one check runs is no reason to withhold the other.
-        (self.names / "half.test").write_text(B)
-        self.announce("half", B, address="half.test")
-        until(lambda: self.addresses("half"))
-        self.gateway.fault.touch()
-        self.put("/v1/agent/check/register", {"Name": "unresolved", "ServiceID": "half-8080", "Status": "passing", "Interval": "1s",
-                                              "Timeout": "1s", "TCP": f"half.test:{self.port}"})
-        half = self.stored("/services/half/")
-        lost.kill()
-        process.server_close()
         self.expect_dns(web=[B], alone=[A])
-        self.assertIn("no gateway runs the check", self.ctl("get", "/services/web/web-8080"))
-        self.assertEqual(self.stored("/services/half/"), half)
         probed.statuses["/health"] = 503
         self.expect_dns(web=[A])
         probed.statuses.clear()
-        self.expect_dns(web=[B])
         self.listen(A)
         self.start(f"--check-networks={A}/32")
         self.expect_dns(web=[A, B], alone=[A])
+        until(lambda: self.addresses("alone") == [A])
 
 
 if __name__ == "__main__":

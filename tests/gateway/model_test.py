@@ -1,10 +1,8 @@
 """Seeded histories of registrations, crashes, address reuse, resolver failures and gateway kills, against real gateways.
 
-Once a history has settled, each service must list exactly its live instances. CONCLAVE_SIM_FIRST and CONCLAVE_GATEWAY_SEEDS
-choose the seeds.
-
-The model keeps to what a gateway can observe: an address is reused only after a probe has found it silent, except that two
-instances may swap theirs at once, and then run until a gateway has noticed that.
+Processes crash and addresses are reused at any moment. Once a history has settled, every live instance must pass, and no crashed one.
+The exception is part of the rule: services that have registered a port together count as one process, so one may pass the other's check.
+CONCLAVE_SIM_FIRST and CONCLAVE_GATEWAY_SEEDS choose the seeds.
 """
 import os
 import random
@@ -12,103 +10,97 @@ import time
 import unittest
 from dataclasses import dataclass
 
-from checks_test import Backend
+from checks_test import REGISTER, Backend
 from gateway_case import until
-from liveness_test import Fleet
+from liveness_test import TOGETHER, Fleet
 
 HOSTS = [f"127.0.0.{number}" for number in range(2, 8)]
-PROGRAMS = [("orders",), ("billing",), ("stock",), ("api", "admin")]  # the services that one process registers
+PROGRAMS = [("orders",), ("billing",), ("stock",), ("users",), ("search",), ("api", "admin")]  # the services of one process
 STEPS = 40
+
+
+@dataclass(frozen=True)
+class Registration:
+    service: str
+    id: str
+    host: str
+    address: str
+    sent: float
+    confirmed: float
 
 
 @dataclass
 class Process:
-    services: tuple[str, ...]
-    suffix: str  # of its IDs
-    address: str
+    registrations: list[Registration]
     backend: Backend
-    started: float
 
 
 class Model(Fleet):
     def setUp(self):
         super().setUp()
         self.gateways = [self.start(), self.start()]
-        self.live, self.history = {}, []
+        self.live, self.history, self.registrations = {}, [], []
+
+    def submit(self, service, instance, host, address):
+        """Returns None if the ID is refused. A gateway cannot tell a restart from a second instance before it has resolved a name."""
+        sent = time.monotonic()
+        check = {"HTTP": f"http://{address}:{self.port}/health", "Interval": "1s", "DeregisterCriticalServiceAfter": "1m"}
+        response = self.gateway.put(REGISTER, {"Name": service, "ID": instance, "Address": address, "Port": self.port, "Check": check}, source=host)
+        if response.status == 409 and any((one.id, one.host) == (instance, host) and one.address != host for one in self.registrations):
+            return None
+        self.assertEqual(response.status, 200, response.text)
+        self.registrations.append(Registration(service, instance, host, address, sent, time.monotonic()))
+        return self.registrations[-1]
 
     def launch(self, host, services, suffix="8080", named=False):
         address = f"host-{len(self.history)}.test" if named else host
         if named:
             (self.names / address).write_text(host)
         backend = self.listen(host)
-        for service in services:
-            self.announce(service, host, f"{service}-{suffix}", address, DeregisterCriticalServiceAfter="1m")
-        self.live[host] = Process(services, suffix, address, backend, time.monotonic())
+
+        def register_together():  # a stall of the machine can part them
+            begin = time.monotonic()
+            accepted = [self.submit(service, f"{service}-{suffix}", host, address) for service in services]
+            self.live[host] = Process([one for one in accepted if one], backend)
+            return time.monotonic() - begin < TOGETHER
+        until(register_together)
 
     def end(self, host):
         process = self.live.pop(host)
         process.backend.server_close()
-        (self.names / process.address).unlink(missing_ok=True)
-
-    def stored_at(self, address):
-        return [one for one in self.definitions() if one["record"]["address"] == address]
-
-    def until_probed(self, host):
-        """Until all its services pass, and have noted each other. A new name needs a working resolver."""
-        process = self.live[host]
-        if process.address != host and not all(one["active_checks"][0].get("addresses") for one in self.stored_at(process.address)):
-            self.repair_resolvers()
-        until(lambda: sum(one["active_checks"][0]["status"] == "passing" and one["record"]["id"].startswith(f"{service}-{process.suffix}")
-                          and set(process.services) <= {service, *one["active_checks"][0].get("port_shared_with", ())}
-                          for one in self.stored_at(process.address) for service in process.services) == len(process.services))
-
-    def until_alone(self, host):
-        until(lambda: sum("superseded_ms" not in one["active_checks"][0] for one in self.stored_at(host)) == 1)
-
-    def repair_resolvers(self):
-        for gateway in self.gateways:
-            gateway.fault.unlink(missing_ok=True)
+        for one in process.registrations:
+            (self.names / one.address).unlink(missing_ok=True)
+        return process
 
     def do_start(self):
-        if free := [host for host in HOSTS if host not in self.live]:
-            host = self.dice.choice(free)
-            until(lambda: not any(one["active_checks"][0].get("responds") for one in self.stored_at(host)))
-            suffix = self.dice.choice(["8080", "8080", f"n{len(self.history)}x"])
-            self.launch(host, self.dice.choice(PROGRAMS), suffix, named=self.dice.random() < 0.25)
-            return host, self.live[host].services, suffix, self.live[host].address
+        """At a free address, or in place of a process that crashes just then."""
+        host = self.dice.choice(HOSTS)
+        if host in self.live:
+            self.end(host)
+        arguments = host, self.dice.choice(PROGRAMS), self.dice.choice(["8080", "8080", f"n{len(self.history)}x"]), self.dice.random() < 0.25
+        self.launch(*arguments)
+        return arguments
 
     def do_crash(self):
         if self.live:
             host = self.dice.choice(sorted(self.live))
-            self.until_probed(host)
             self.end(host)
             return host
 
     def do_stop(self):
         if self.live:
             host = self.dice.choice(sorted(self.live))
-            self.until_probed(host)
-            for service in self.live[host].services:
-                self.put(f"/v1/agent/service/deregister/{service}-{self.live[host].suffix}", source=host)
+            for one in self.live[host].registrations:
+                self.put(f"/v1/agent/service/deregister/{one.id}", source=host)
             self.end(host)
             return host
 
     def do_swap(self):
-        movable = {one.services: host for host, one in sorted(self.live.items())
-                   if one.address == host and one.suffix == "8080" and len(one.services) == 1}
-        if len(movable) >= 2:
-            (first, a), (second, b) = self.dice.sample(sorted(movable.items()), 2)
-            for host in (a, b):
-                self.until_probed(host)
-                self.until_alone(host)
-                time.sleep(max(0.0, self.live[host].started + 1.1 - time.monotonic()))
-            self.end(a)
-            self.end(b)
-            self.launch(b, first)
-            self.launch(a, second)
-            self.until_alone(a)
-            self.until_alone(b)
-            return a, b
+        if len(self.live) >= 2:
+            hosts = self.dice.sample(sorted(self.live), 2)
+            for host, process in zip(reversed(hosts), [self.end(host) for host in hosts], strict=True):
+                self.launch(host, [one.service for one in process.registrations])
+            return hosts
 
     def do_toggle_resolver(self):
         fault = self.dice.choice(self.gateways).fault
@@ -119,28 +111,47 @@ class Model(Fleet):
         self.gateways.pop(self.dice.randrange(2)).kill()
         self.gateways.append(self.start())
 
+    def partners(self, host):
+        """The pairs of services that may have registered together at `host`, given when each request was sent and confirmed."""
+        rounds = []
+        for one in (one for one in self.registrations if one.host == host):
+            if not rounds or one.sent - rounds[-1][-1].confirmed > TOGETHER + 0.001:  # the gateway counts whole milliseconds
+                rounds.append([])
+            rounds[-1].append(one)
+        return {(a.service, b.service) for members in rounds for a in members for b in members if a is not b}
+
+    def expected(self, service):
+        """The instances that must pass, and the crashed ones that may, each as its ID and address."""
+        live = {(one.id, one.address) for process in self.live.values() for one in process.registrations if one.service == service}
+        partners = {host for host, process in self.live.items()
+                    if all((service, one.service) in self.partners(host) for one in process.registrations)}
+        return live, {(one.id, one.address) for one in self.registrations if one.service == service and one.address in partners}
+
     def check(self, seed):
         try:
             self.play(seed)
         except AssertionError as error:
-            error.add_note(f"This was after {self.history}, with {self.definitions()}")
+            error.add_note(f"This was after {self.history} and {self.registrations}, with {self.definitions()}")
             raise
 
     def play(self, seed):
         self.dice = random.Random(seed)
-        actions = {self.do_start: 8, self.do_crash: 4, self.do_stop: 1, self.do_swap: 3, self.do_toggle_resolver: 2, self.do_kill_gateway: 1}
+        actions = {self.do_start: 8, self.do_crash: 2, self.do_stop: 1, self.do_swap: 2, self.do_toggle_resolver: 2, self.do_kill_gateway: 1}
         for _ in range(STEPS):
             action, = self.dice.choices(list(actions), list(actions.values()))
             self.gateway = self.dice.choice(self.gateways)
             self.history.append((action.__name__, action()))
-            time.sleep(self.dice.choice([0, 0, 0.1, 0.5]))
-        self.repair_resolvers()
+            time.sleep(self.dice.choice([0, 0, 0.1, 0.5, 1, TOGETHER + 0.1]))
+        for gateway in self.gateways:
+            gateway.fault.unlink(missing_ok=True)
 
         def settled():
             for gateway in self.gateways:
                 for service in sum(PROGRAMS, ()):
-                    expected = sorted(one.address for one in self.live.values() if service in one.services)
-                    self.assertEqual(self.addresses(service, gateway=gateway), expected, service)
+                    passing = {(entry["Service"]["ID"].split("@")[0], entry["Service"]["Address"])
+                               for entry in gateway.get(f"/v1/health/service/{service}?passing").json}
+                    live, partners = self.expected(service)
+                    self.assertEqual(passing - (partners - live), live, service)
             return True
 
         # A dead instance at a reused address turns passing only at its next probe.

@@ -177,7 +177,7 @@ class Reads(GatewayTest):
                 self.add("expiring", name)
             self.ctl("del", "--prefix", "/services/expiring/")
             self.add("expiring", "e")
-            self.assertEqual(ids(self.gateway.get("/v1/health/service/expiring")), list("bcde"))  # "e" displaces one
+            self.assertEqual(ids(self.gateway.get("/v1/health/service/expiring")), list("abcde"))
             until(lambda: "e" in ids(unprotected.get("/v1/health/service/expiring")))
             self.assertEqual(ids(unprotected.get("/v1/health/service/expiring")), ["e"])
 

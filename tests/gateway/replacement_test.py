@@ -1,4 +1,4 @@
-"""SDK instances that crash: their replacement in DNS, and their report in the metrics and the log."""
+"""SDK instances that crash: their place in DNS, and their report in the metrics and the log."""
 import json
 import re
 import subprocess
@@ -19,31 +19,34 @@ def losses(gateway):
 class Crashes(GatewayTest):
     options = ("--expiry-protection=10m",)
 
-    def start(self, service, port):
-        return self.ctl.start(self, "service", "register", service, f"127.0.0.1:{port}", f"--id=run-{port}", "--ttl=3", "--drain-time=0s")
+    def start(self, service, port, *options):
+        return self.ctl.start(self, "service", "register", service, f"127.0.0.1:{port}", f"--id=run-{port}", "--ttl=3", "--drain-time=0s", *options)
+
+    def statuses(self, query):
+        return {entry["Service"]["Port"]: entry["Checks"][0]["Status"] for entry in self.gateway.get(f"/v1/health/service/web{query}").json}
 
     def ports(self, service):
         command = ["dig", "-r", "@127.0.0.1", "-p", str(self.gateway.dns_port), "+short", f"+timeout={TIMEOUT}",
                    f"{service}.service.conclave", "SRV"]
         return {int(line.split()[2]) for line in subprocess.check_output(command, text=True).splitlines()}
 
-    def test_each_healthy_successor_displaces_one_killed_instance(self):
-        old = {1, 2, 3, 4}
-        processes = [self.start("web", port) for port in old]
-        until(lambda: self.ports("web") == old)
-        for process in processes:
+    def test_killed_instances_are_served_only_while_no_live_one_is(self):
+        *killed, survivor = (self.start("web", port, f"--tag=t{port}") for port in (1, 2, 3, 4))
+        until(lambda: self.ports("web") == {1, 2, 3, 4})
+        for process in killed:
             process.kill()
-        until(lambda: "web: 4 of 4 instances expired" in self.gateway.log() and self.ports("web") == old)
+        until(lambda: "web: 3 of 4 instances expired" in self.gateway.log() and self.ports("web") == {4})
+        self.assertEqual(self.statuses(""), {1: "critical", 2: "critical", 3: "critical", 4: "passing"})
+        self.assertEqual(self.statuses("?passing"), {4: "passing"})
+        self.assertEqual((self.ports("t1.web"), self.statuses("?passing&tag=t1")), ({1}, {1: "passing"}))
 
+        survivor.terminate()
         put_record(self.member, "web", "slow", port=14, health={"level": "critical"})
-        for port in (11, 12, 13):
-            self.start("web", port)
-            until(lambda port=port: port in self.ports("web"))
-            self.assertEqual(len(self.ports("web")), 4)
+        until(lambda: self.ports("web") == {1, 2, 3})
+        self.assertEqual(set(self.statuses("?passing")), {1, 2, 3})
         put_record(self.member, "web", "slow", port=14)
-        until(lambda: 14 in self.ports("web"))
-        self.assertEqual(self.ports("web"), {11, 12, 13, 14})
-        self.assertEqual(losses(self.gateway)["web"], 4)
+        until(lambda: self.ports("web") == {14})
+        self.assertEqual(losses(self.gateway)["web"], 3)
 
     def test_the_crash_of_an_only_instance_is_reported_and_a_shutdown_is_not(self):
         stopped, crashed = self.start("stopped", 1), self.start("crashed", 2)

@@ -97,14 +97,14 @@ class Succession(GatewayTest):
         self.ctl("lease", "revoke", f"{self.ctl.json('get', '/gateway/v1/instances/retained')['kvs'][0]['lease']:x}")
         self.assertEqual(waiting.result().json, [])
 
-    def test_an_identical_registration_writes_nothing(self):
+    def test_an_identical_registration_leaves_the_record_alone(self):
         def register(check):
             self.assertEqual(self.register(OLD, "same", Check=check), 200)
-            return [self.ctl.json("get", key)["kvs"][0] for key in ("/services/same/same", "/gateway/v1/instances/same")]
+            return self.ctl.json("get", "/services/same/same")["kvs"][0]
 
         for check in (None, TTL):
             self.assertEqual(register(check), register(check))
-        lease = register(TTL | {"TTL": "9m"})[0]["lease"]
+        lease = register(TTL | {"TTL": "9m"})["lease"]
         self.assertGreater(self.ctl.json("lease", "timetolive", f"{lease:x}")["ttl"], 300)
 
     def test_the_golden_definition_of_version_2(self):
@@ -122,13 +122,16 @@ class Succession(GatewayTest):
         self.member.put("/gateway/v1/probers/7", json.dumps(golden["/gateway/v1/probers/7"]))
         until(lambda: self.gateway.metric("unprobed_instances") == 0)
 
-    def test_the_golden_definition_with_optional_fields(self):
-        (key, golden), = json.loads((GOLDEN.parents[1] / "gateway-2-optional/keys.json").read_text()).items()
-        self.member.put(key, json.dumps(golden))
-        for enable in ("true", "false"):
-            self.assertEqual(self.send(OLD, f"service/maintenance/optional?service=optional&enable={enable}"), 200)
-        self.assertEqual((self.ctl.json("get", key)["kvs"][0]["version"], json.loads(self.ctl("get", key, "--print-value-only"))), (3, golden))
-        self.assertEqual(self.send(OLD, "service/deregister/optional?service=optional"), 200)
+    def test_the_golden_definitions_with_optional_fields(self):
+        key = "/gateway/v1/instances/optional"
+        old, new = (json.loads((GOLDEN.parents[1] / f"gateway-2-{name}/keys.json").read_text())[key] for name in ("optional", "ports"))
+        migrated = {name: value for name, value in new.items() if name != "registered_ms"} | {"port_taken": ["of another service", 1799000090000]}
+        for golden, rewritten in ((old, migrated), (new, new)):
+            self.member.put(key, json.dumps(golden))
+            for enable in ("true", "false"):
+                self.assertEqual(self.send(OLD, f"service/maintenance/optional?service=optional&enable={enable}"), 200)
+            self.assertEqual((self.ctl.json("get", key)["kvs"][0]["version"], json.loads(self.ctl("get", key, "--print-value-only"))), (3, rewritten))
+            self.assertEqual(self.send(OLD, "service/deregister/optional?service=optional"), 200)
 
 
 class Teams(GatewayTest):

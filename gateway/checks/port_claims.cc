@@ -1,0 +1,138 @@
+#include "gateway/checks/port_claims.h"
+
+#include <absl/container/flat_hash_map.h>
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "gateway/agent/record_store.h"
+#include "gateway/checks/results.h"
+#include "gateway/support/pause.h"
+
+namespace gateway {
+namespace {
+
+constexpr std::int64_t kTogetherMs = 2000;  // between two registrations of one process
+constexpr std::size_t kComparedMax = 32;    // the newest claims to a port; also the services that one remembers
+
+struct Claim {
+  const conclave::Instance* instance;
+  const StoredDefinition* definition;  // null unless it registered through a gateway
+  std::int64_t at_ms;
+  bool resolved = false;  // its host name leads to the address
+  int round = 0;          // the same for claims that were made together
+};
+
+// A check with a path or virtual host of its own is trusted to fail on another service.
+bool has_own_check(const Definition& old, const Definition& newer) {
+  return std::ranges::any_of(old.checks.active, [&](const ActiveCheck& check) {
+    bool differs = false;
+    for (const ActiveCheck& other : newer.checks.active) {
+      const auto compared = probe::requests_differ(check.target, other.target);
+      if (compared && !*compared) return false;
+      differs |= compared.has_value();
+    }
+    return differs;
+  });
+}
+
+bool shares_with(const PortUse& use, const std::string& service) {
+  return use.shared_with.size() >= kComparedMax || std::ranges::count(use.shared_with, service) != 0;
+}
+
+bool competes(const Claim& own, const Claim& other, bool users) {
+  const Definition& old = *own.definition;
+  if (own.resolved && other.resolved) return false;  // virtual hosts
+  // Within a service, the only harm is that the newer instance passes the checks of a crashed one.
+  if (old.instance.service == other.instance->service && !old.checks.only_active()) return false;
+  if (other.definition == nullptr) return !users;
+  return (!users || old.registered_by == other.definition->registered_by) &&
+         !shares_with(other.definition->port, old.instance.service) && !has_own_check(old, *other.definition);
+}
+
+PortUse judge(const Claim& own, std::span<const Claim> newest, bool users) {
+  PortUse use = own.definition->port;
+  for (const Claim& other : newest) {
+    const conclave::Instance& rival = *other.instance;
+    if (other.round > own.round) break;
+    if (other.definition == own.definition || shares_with(use, rival.service) || !competes(own, other, users)) continue;
+    // A definition without a time was stored when every port could be shared.
+    if (other.round < own.round && (other.definition == nullptr || other.definition->registered_ms != 0))
+      return {own.definition->port.shared_with, rival.service + "/" + rival.id, other.at_ms};
+    use.shared_with.push_back(rival.service);
+  }
+  return use;
+}
+
+void store_change(const conclave::Client& client, const PortChange& change, const Log& log) {
+  const auto edit = [&](StoredDefinition& stored) {
+    if (stored.revision != change.definition->revision) return Effect{};
+    stored.port = change.use;
+    return Effect{Effect::Kind::kChanged, stored.port.is_taken() ? "is critical: " + stored.port.health().reason : ""};
+  };
+  store_edit(client, "", *change.definition, edit, log);
+}
+
+}  // namespace
+
+std::vector<PortChange> find_port_changes(const Catalog& catalog, bool users) {
+  absl::flat_hash_map<std::pair<std::string_view, int>, std::vector<Claim>> ports;
+  for (const auto& [service, definitions] : catalog.definitions()->services) {
+    for (const auto& definition : definitions) {
+      const conclave::Instance& instance = definition->instance;
+      const std::int64_t at_ms = std::max({definition->registered_ms, instance.started_ms, std::int64_t{0}});
+      ports[{instance.address, instance.port}].push_back({&instance, definition.get(), at_ms});
+      if (definition->checks.active.empty()) continue;
+      for (const std::string& address : definition->checks.active.front().addresses)
+        ports[{address, instance.port}].push_back({&instance, definition.get(), at_ms, true});
+    }
+  }
+  for (const Service& service : catalog.services()) {
+    for (const conclave::Instance& instance : service.list->instances) {
+      const auto port = ports.find({instance.address, instance.port});
+      if (port != ports.end() && instance.start != kGatewayStart && instance.started_ms > 0)
+        port->second.push_back({&instance, nullptr, instance.started_ms});
+    }
+  }
+  std::vector<PortChange> changes;
+  for (auto& [port, claims] : ports) {
+    std::ranges::stable_sort(claims, std::greater(), &Claim::at_ms);
+    for (std::size_t i = 1; i < claims.size(); ++i)
+      claims[i].round = claims[i - 1].round + (claims[i - 1].at_ms - claims[i].at_ms > kTogetherMs ? 1 : 0);
+    for (const Claim& claim : claims) {
+      if (claim.definition == nullptr || claim.definition->port.is_taken()) continue;
+      PortUse use = judge(claim, {claims.data(), std::min(claims.size(), kComparedMax + 1)}, users);
+      if (use != claim.definition->port) changes.push_back({claim.definition, std::move(use)});
+    }
+  }
+  return changes;
+}
+
+std::jthread start_port_review(conclave::Client client, const ServiceView& services, const Callers& callers, Log log) {
+  return std::jthread([client = std::move(client), &services, &callers, log = std::move(log)](std::stop_token stop) {
+    std::weak_ptr<const Catalog> reviewed;
+    for (std::chrono::nanoseconds pause{}; pause_for(pause + std::chrono::milliseconds(200), stop);) {
+      const auto start = std::chrono::steady_clock::now();
+      const auto catalog = services.catalog();
+      if (!catalog || catalog == reviewed.lock() || catalog->definitions()->services.empty()) continue;
+      const auto changes = find_port_changes(*catalog, callers.authentication() != Callers::Authentication::kDisabled);
+      pause = 4 * (std::chrono::steady_clock::now() - start);  // at most a fifth of a core
+      reviewed = catalog;
+      for (const PortChange& change : changes) {
+        try {
+          if (!stop.stop_requested()) store_change(client, change, log);
+        } catch (const conclave::Exception& failure) {
+          reviewed.reset();
+          if (failure.error().code == Code::kAborted || failure.error().code == Code::kDataLoss) continue;
+          log("cannot update an instance at the shared address " + excerpt(change.definition->instance.host_port()) +
+              ": " + failure.error().message);
+          pause = std::chrono::seconds(failure.error().code == Code::kPermissionDenied ? 60 : 2);
+          break;
+        }
+      }
+    }
+  });
+}
+
+}  // namespace gateway
