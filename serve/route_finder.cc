@@ -22,7 +22,7 @@
 namespace serve {
 namespace {
 
-constexpr std::chrono::seconds kLookupTimeout{3};
+constexpr std::chrono::milliseconds kLookupTimeout{3000};  // for all hosts together
 constexpr std::chrono::milliseconds kStopPoll{20};
 
 std::string host_of(std::string url) {
@@ -54,7 +54,6 @@ std::string source_address_for(const std::string& destination) {
 }  // namespace
 
 bool RouteFinder::choose(const std::vector<std::string>& urls, const std::stop_token& stop) {
-  const auto deadline = std::chrono::steady_clock::now() + kLookupTimeout;
   std::vector<std::future<Resolver::Result>> lookups;
   for (const auto& url : absl::StrSplit(absl::StrJoin(urls, ","), absl::ByAnyChar(", \t\r\n"), absl::SkipEmpty())) {
     const auto result = std::make_shared<std::promise<Resolver::Result>>();
@@ -63,10 +62,11 @@ bool RouteFinder::choose(const std::vector<std::string>& urls, const std::stop_t
       result->set_value({.error = EAI_AGAIN});
   }
   bool conclusive = true;
+  auto time_left = kLookupTimeout;
   for (auto& lookup : lookups) {
     const auto is_ready = [&] { return lookup.wait_for(kStopPoll) == std::future_status::ready; };
     bool ready = is_ready();
-    while (!ready && !stop.stop_requested() && std::chrono::steady_clock::now() < deadline) ready = is_ready();
+    for (; !ready && !stop.stop_requested() && time_left.count() > 0; time_left -= kStopPoll) ready = is_ready();
     Resolver::Result result = ready ? lookup.get() : Resolver::Result{.error = EAI_AGAIN};
     if (result.error != 0 && result.error != EAI_NONAME && result.error != EAI_NODATA) conclusive = false;
     std::ranges::stable_partition(result.addresses, [](const auto& one) { return one.find(':') == std::string::npos; });

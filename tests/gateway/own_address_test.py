@@ -60,8 +60,9 @@ class OwnAddress(unittest.TestCase):
         second = self.gateway("remote.test:2379")
         until(lambda: ids(second.get("/v1/health/service/web?near=_agent"))[0] == "b")
 
-    @unittest.skipUnless(has_ipv6(), "no IPv6")
     def test_ipv6(self):
+        if not has_ipv6():  # not a decorator, which would run before the namespace's loopback is up
+            self.skipTest("no IPv6")
         run("ip", "address", "add", f"{OWN_IPV6}/64", "dev", "switch", "nodad")
         run(*self.network.on("remote"), "ip", "address", "add", f"{REMOTE_IPV6}/64", "dev", "eth0", "nodad")
         self.member(f"[{REMOTE_IPV6}]", host="remote")
