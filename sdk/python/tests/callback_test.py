@@ -76,6 +76,15 @@ def test_a_health_check_that_keeps_the_gil_becomes_critical(script, client):
     assert orders.instances[0].health_reason == "the health check has not returned within 1 s"
 
 
+def test_each_change_of_health_is_logged_once(client, caplog):
+    results = iter([False])
+    client.register("orders", "127.0.0.1", 1, id="a", check=lambda: next(results, True), check_interval=0.01)
+    eventually(lambda: "(change 2)" in caplog.text, 30, "the recovery is logged")
+    assert [message for message in caplog.messages if "health" in message] == [
+        "/services/orders/a: health is now critical (change 1): the health check returned False",
+        "/services/orders/a: health is now passing (change 2)"]
+
+
 def test_health_checks_reuse_one_thread(client):
     threads = queue.Queue()
 

@@ -45,8 +45,16 @@ Health run_health_check(const std::function<Health()>& check) {
 }  // namespace
 
 void HealthChecker::Check::observe(Health result) {
-  if (removed) return;
-  if (auto changed = filter.observe(std::move(result))) registration->set_health(std::move(*changed));
+  if (removed || registration->is_leaving()) return;
+  auto changed = filter.observe(std::move(result));
+  if (!changed) return;
+  // The default log omits information and repeated lines, so a recovery is a warning too, and each line has a number.
+  if (changes > 0 || changed->level != HealthLevel::kPassing)
+    registration->core().log(LogLevel::kWarning, registration->key() + ": health is now " +
+                                                     std::string(to_string(changed->level)) + " (change " +
+                                                     std::to_string(++changes) + ")" +
+                                                     (changed->reason.empty() ? "" : ": " + changed->reason));
+  registration->set_health(std::move(*changed));
 }
 
 Status HealthChecker::add(std::shared_ptr<RegistrationCore> registration, HealthCheck options) {

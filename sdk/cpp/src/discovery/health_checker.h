@@ -41,7 +41,8 @@ class HealthChecker : public std::enable_shared_from_this<HealthChecker> {
     std::shared_ptr<RegistrationCore> registration;
     HealthCheck options;  // its function is taken out for each run and on removal, so the timer never destroys it
     HealthFilter filter;
-    TimePoint due{};  // of the next run; while it is started, of the next critical result
+    TimePoint due{};            // of the next run; while it is started, of the next critical result
+    std::uint64_t changes = 0;  // of the level, which is passing at first
     bool started = false;
     bool overdue = false;
     bool removed = false;
