@@ -41,6 +41,7 @@ conclave_sdk_process_test(sdk_coordination_tests PER_FILE sdk_ LABELS sdk_proces
   STRESS Mutex.PassesOnWithinTheTtlWhenTheHolderIsCutOffAndTheHolderKnowsFirst
          Session.AndAllElseEndsQuicklyWhileTheServerHangs Session.EndsQuicklyWithoutAServer)
 conclave_sdk_process_test(sdk_recipe_tests PER_FILE sdk_ LABELS sdk_process threads SOURCES ${process}
+  tests/registry_reports_process_test.cc
   STRESS Election.PassesOnWithinTheTtlWhenTheLeaderIsCutOffAndTheLeaderKnowsFirst)
 
 file(GLOB writes CONFIGURE_DEPENDS tests/writes/*_test.cc)

@@ -18,7 +18,7 @@ typedef int32_t conclave_registration_state_code;
 enum {
   CONCLAVE_REGISTERING = 0,  // not (or no longer) in the cluster, still trying
   CONCLAVE_REGISTERED = 1,
-  CONCLAVE_DISPLACED = 2,  // a newer instance with the same id took its place; final
+  CONCLAVE_DISPLACED = 2,  // a newer instance with the same id has its place; it registers again once that one is gone
   CONCLAVE_DRAINING = 3,
   CONCLAVE_GONE = 4  // removed; final
 };
@@ -62,7 +62,8 @@ CONCLAVE_API conclave_code conclave_register(conclave_client* client, const conc
                                              conclave_registration** registration, conclave_error* error);
 CONCLAVE_API conclave_str conclave_registration_id(const conclave_registration* registration);
 CONCLAVE_API conclave_registration_state_code conclave_registration_state(const conclave_registration* registration);
-// Until registered; -1: for as long as it takes. CONCLAVE_ABORTED: displaced. CONCLAVE_FAILED_PRECONDITION: gone.
+// Until registered; -1: for as long as it takes. CONCLAVE_ABORTED: displaced for now.
+// CONCLAVE_FAILED_PRECONDITION: gone.
 CONCLAVE_API conclave_code conclave_registration_wait_ready(conclave_registration* registration, int64_t timeout_ms,
                                                             conclave_error* error);
 // These change the record and wait until the cluster has stored it. The change also applies to later re-registrations.
@@ -73,7 +74,8 @@ CONCLAVE_API conclave_code conclave_registration_set_metadata(conclave_registrat
                                                               const conclave_pair* metadata, size_t metadata_count,
                                                               int64_t timeout_ms, conclave_error* error);
 // Marks the instance draining, waits until `idle` or for `grace_ms` (-1: 10 s), removes it. CONCLAVE_ABORTED: it was
-// displaced before. Not confirmed in time: CONCLAVE_MAY_HAVE_HAPPENED; it is removed in the background, or expires.
+// displaced; it ends at once and leaves the other instance's record alone. Not confirmed in time:
+// CONCLAVE_MAY_HAVE_HAPPENED; it is removed in the background, or expires.
 CONCLAVE_API conclave_code conclave_registration_drain(conclave_registration* registration, int64_t grace_ms,
                                                        conclave_error* error);
 // Removes the instance, and waits until the cluster has confirmed that and `check` is not running. Not confirmed in

@@ -31,7 +31,7 @@ struct Health {
 
 // Runs `check` every `every` on the registry's own health thread. A level changes after `fall` worse or `rise` better
 // results in a row; the first result counts at once, and nothing is registered before it. No check: always passing. An
-// exception counts as critical.
+// exception counts as critical. The client logs each change of level as a warning.
 //
 // A check that has run for `timeout` is overdue. That counts as a critical result, and again every `every` until it
 // returns; its own result is then ignored. The checks of a registry run one at a time, except while one is overdue.
@@ -46,7 +46,7 @@ struct HealthCheck {
 enum class RegistrationState : std::uint8_t {
   kRegistering,  // not (or no longer) in the cluster, still trying
   kRegistered,
-  kDisplaced,  // a newer instance with the same id took its place; final. It does not fight back
+  kDisplaced,  // a newer instance with the same id has its place; it registers again once that one is gone
   kDraining,
   kGone,  // removed; final
 };
@@ -83,15 +83,17 @@ class [[nodiscard]] Registration {
 
   const std::string& id() const;
   RegistrationState state() const;
-  // Until registered; without a timeout for as long as it takes. kAborted: displaced. kFailedPrecondition: gone.
+  // Until registered; without a timeout for as long as it takes. kAborted: displaced for now.
+  // kFailedPrecondition: gone.
   Status wait_ready(CallOptions call = {}) const;
   // These change the record and wait until the cluster has stored it. The change also applies to later
   // re-registrations. After a timeout or stop request (kMayHaveHappened), it is stored in the background. kAborted:
-  // displaced. kFailedPrecondition: draining or gone.
+  // displaced for now, so repeat the call when it is registered again. kFailedPrecondition: draining or gone.
   Status set_weight(int weight, CallOptions call = {});                                     // 0 to 65535
   Status set_metadata(std::map<std::string, std::string> metadata, CallOptions call = {});  // replaces all entries
   // Marks the instance draining, waits until `idle` (asked every 50 ms) or `grace` is over, removes it. kAborted: it
-  // was displaced before. Not confirmed in time: kMayHaveHappened; it is removed in the background, or expires.
+  // was displaced; it ends at once and leaves the other instance's record alone. Not confirmed in time:
+  // kMayHaveHappened; it is removed in the background, or expires.
   Status drain(DrainOptions options = {});
   // The same as drain() without grace. Neither waits for a running check.
   Status close(CallOptions call = {});

@@ -44,6 +44,13 @@ struct RegistryListing {
   std::vector<UnreadableRecord> stray_keys = {};  // below the prefix, but without a valid service name
 };
 
+struct StoredOverride {
+  std::string service = {};
+  std::string id = {};      // may be any bytes
+  std::string value = {};   // as stored; may be invalid
+  bool registered = false;  // a record with this ID exists
+};
+
 // Thread-safe and cheap to copy. A timeout applies to each request.
 class ServiceAdmin {
  public:
@@ -56,15 +63,23 @@ class ServiceAdmin {
   Result<std::vector<ServiceInstances>> services(const CallOptions& call = {}) const;  // by name
   Result<RegistryListing> listing(const CallOptions& call = {}) const;
   Result<ServiceInstances> service(std::string_view name, const CallOptions& call = {}) const;
+  // Returns the overrides of one service, or of all if `service` is empty, in key order.
+  Result<std::vector<StoredOverride>> overrides(std::string_view service = {}, const CallOptions& call = {}) const;
 
-  // An override stays until it is removed, even if the instance registers again. kNotFound: the instance is not
+  // An override stays until it is removed, even if the instance registers again. If the user may write the record of a
+  // Registry or gateway, these also update the record's copy of the override. kNotFound: the instance is not
   // registered. kAborted: another client changed the override at the same time.
   Status set_draining(std::string_view service, std::string_view id, bool draining, const CallOptions& call = {}) const;
   // `weight` is 0 to 65535. Without it, the weight that the instance registered applies again.
   Status set_weight(std::string_view service, std::string_view id, std::optional<int> weight,
                     const CallOptions& call = {}) const;
-  // Call this after a drain or weight 0. Returns a warning if callers that read the record directly, such as etcd's
-  // gRPC resolver, may still use the instance; otherwise nothing. Gives a Registry `grace` to update its record.
+  // Removes the whole override, even if it is invalid. kNotFound: there is neither an override nor an instance.
+  Status remove_override(std::string_view service, std::string_view id, const CallOptions& call = {}) const;
+  // Returns a warning if `id` has the form that a Registry generates, so that a restart ends its override's effect.
+  static std::optional<std::string> restart_warning(std::string_view id);
+  // Call this after changing an override. Returns a warning if callers that read only the record, such as etcd's gRPC
+  // resolver, disagree with the override about whether the instance is usable; otherwise nothing. Gives the record's
+  // owner `grace` to update it.
   std::optional<std::string> drain_warning(std::string_view service, std::string_view id,
                                            std::chrono::milliseconds grace = std::chrono::seconds(2),
                                            const CallOptions& call = {}) const;

@@ -70,11 +70,11 @@ class AdoptionReporter::ReportKey final : public LeasedKey {
 
   // Of two instances with one ID, the one that wrote last keeps it. A restarted program thus replaces its own stale
   // report at once.
-  bool yields_to(const KeyValue& other) override {
+  Yield yields_to(const KeyValue& other) override {
     const MutexGuard lock(reporter_->mutex_);
-    if (reporter_->key_ != this || reporter_->stored_version_ == 0 || other.lease == LeaseId{}) return false;
+    if (reporter_->key_ != this || reporter_->stored_version_ == 0 || other.lease == LeaseId{}) return Yield::kNo;
     reporter_->change_id();
-    return true;
+    return Yield::kPermanently;
   }
 
   void on_stored(std::uint64_t version) override {

@@ -113,6 +113,11 @@ void DiscoveryCore::on_events(RegistryKeys keys, const std::vector<Event>& event
   table_.apply_records(events, BootClock::now());
 }
 
+void DiscoveryCore::on_overrides_denied() {
+  const Lock lock(mutex_);
+  table_.use_override_copies();
+}
+
 Publication DiscoveryCore::on_publish(Revision revision, std::uint64_t resets) {
   Lock lock(mutex_);
   publish(lock, {.revision = revision, .source = ViewSource::kServer, .resets = resets});

@@ -38,6 +38,7 @@ class DiscoveryCore final : public RegistrySink, public std::enable_shared_from_
   void on_outage(const Outage& outage) override;
   void on_list(RegistryKeys keys, std::vector<KeyValue> all) override;
   void on_events(RegistryKeys keys, const std::vector<Event>& events) override;
+  void on_overrides_denied() override;
   Publication on_publish(Revision revision, std::uint64_t resets) override;
   void publish(Lock& lock, InstanceList list);
   void tell_soon(Lock& lock);

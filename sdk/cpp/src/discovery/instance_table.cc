@@ -16,7 +16,8 @@ constexpr std::size_t kGoneScannedMax = 256;
 }  // namespace
 
 void mark_standby(std::vector<Instance>& instances) {
-  const bool known = std::ranges::any_of(instances, [](const auto& one) { return !one.health_unknown && one.usable(); });
+  const bool known =
+      std::ranges::any_of(instances, [](const auto& one) { return !one.health_unknown && one.usable(); });
   for (Instance& one : instances) one.standby = known && one.health_unknown && (one.standby || one.usable());
 }
 
@@ -47,8 +48,12 @@ void InstanceTable::read(const KeyValue& kv, TimePoint now) {
   unreadable_.erase(kv.key);
   gone_.erase(kv.key);
   changed_ = true;
-  records_[kv.key] = {std::make_shared<const Instance>(std::move(*instance)), kv.lease != LeaseId{}, kv.mod_revision,
-                      now, std::hash<std::string>{}(kv.value)};
+  records_[kv.key] = {std::make_shared<const Instance>(std::move(*instance)),
+                      kv.lease != LeaseId{},
+                      kv.mod_revision,
+                      now,
+                      std::hash<std::string>{}(kv.value),
+                      override_copy(kv.value)};
 }
 
 void InstanceTable::set_records(const std::vector<KeyValue>& all, TimePoint now) {
@@ -97,12 +102,13 @@ TimePoint InstanceTable::grace_end() const {
 
 // A record that goes without `draining` first has expired.
 void InstanceTable::left(const std::string& key, const Record& record, TimePoint now) {
-  if (adjusted(*record.instance).draining) return;
+  if (adjusted(*record.instance, record.override_copy).draining) return;
   // The outage does not explain the expiry of an instance that has reached the cluster since.
   const bool recovered = record.seen_at >= outage_.begin && record.seen_at + kReplayedWithin <= now;
   // Other frameworks delete their records without draining, so each of their deployments would look like a mass expiry.
   const bool suggests_expiry = registry_ == kServicesPrefix || !record.instance->start.empty();
   gone_.insert_or_assign(key, Gone{.instance = *record.instance,
+                                   .override_copy = record.override_copy,
                                    .at = now,
                                    .kept_until = record.leased && !recovered ? grace_end() : TimePoint::min(),
                                    .suggests_expiry = suggests_expiry});
@@ -167,7 +173,12 @@ void InstanceTable::set_overrides(const std::vector<KeyValue>& all) {
     if (known != before.end()) overrides_.insert(*known);
     read_override(kv);
   }
-  changed_ = changed_ || overrides_ != before;
+  changed_ = std::exchange(uses_override_copies_, false) || changed_ || overrides_ != before;
+}
+
+void InstanceTable::use_override_copies() {
+  overrides_.clear();
+  uses_override_copies_ = changed_ = true;
 }
 
 void InstanceTable::apply_overrides(const std::vector<Event>& events) {
@@ -190,10 +201,12 @@ void InstanceTable::set_copy(std::vector<Instance> instances) {
   from_copy_ = true;
 }
 
-Instance InstanceTable::adjusted(const Instance& instance) const {
+Instance InstanceTable::adjusted(const Instance& instance, const std::string& override_copy) const {
   Instance result = instance;
   result.standby = false;  // a record may point into an earlier list
   if (const auto wanted = overrides_.find(instance.id); wanted != overrides_.end()) wanted->second.lay_over(result);
+  if (!uses_override_copies_ || override_copy.empty()) return result;
+  if (const auto wanted = Override::decode(override_copy)) wanted->lay_over(result);
   return result;
 }
 
@@ -204,11 +217,11 @@ std::vector<Instance> InstanceTable::visible(TimePoint now) {
   changed_ = false;
   std::vector<Instance> all;
   all.reserve(records_.size() + gone_.size());
-  for (const auto& [key, record] : records_) all.push_back(adjusted(*record.instance));
+  for (const auto& [key, record] : records_) all.push_back(adjusted(*record.instance, record.override_copy));
   const auto living = static_cast<std::ptrdiff_t>(all.size());
   for (const auto& [key, gone] : gone_) {
     if (gone.kept_until <= now) continue;
-    all.push_back(adjusted(gone.instance));
+    all.push_back(adjusted(gone.instance, gone.override_copy));
     all.back().expiry_protected = all.back().health_unknown = true;
   }
   std::ranges::inplace_merge(all, all.begin() + living, std::less<>{}, &Instance::id);
@@ -223,10 +236,10 @@ std::shared_ptr<const InstanceList> InstanceTable::publish(InstanceList list, Ti
   auto record = records_.begin();
   for (const Instance& listed : shared->instances) {
     if (listed.expiry_protected) continue;
+    const bool overridden = overrides_.contains(listed.id) || !record->second.override_copy.empty();
     auto& own = (record++)->second.instance;
     // An overridden record gets a copy, so that it does not keep an earlier list alive.
-    own = overrides_.contains(listed.id) ? std::make_shared<const Instance>(*own)
-                                         : std::shared_ptr<const Instance>(shared, &listed);
+    own = overridden ? std::make_shared<const Instance>(*own) : std::shared_ptr<const Instance>(shared, &listed);
   }
   return shared;
 }

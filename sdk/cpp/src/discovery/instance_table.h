@@ -41,6 +41,7 @@ class InstanceTable {
   void apply_records(const std::vector<Event>& events, TimePoint now, const OnLost& on_lost = nullptr);
   void set_overrides(const std::vector<KeyValue>& all);
   void apply_overrides(const std::vector<Event>& events);
+  void use_override_copies();  // those in the records, until the next set_overrides()
   // From the copy on disk, overrides included. The first set_records() replaces it. Its instances count as
   // expired only if that list is empty and follows an outage.
   void set_copy(std::vector<Instance> instances);
@@ -66,9 +67,11 @@ class InstanceTable {
     Revision revision{};
     TimePoint seen_at = TimePoint::min();  // when this revision arrived
     std::size_t value_hash = 0;            // a restored cluster may have another value at the same revision
+    std::string override_copy = {};
   };
   struct Gone {
     Instance instance;
+    std::string override_copy;
     TimePoint at;
     TimePoint kept_until;
     bool suggests_expiry = true;  // its program would have drained it before a shutdown
@@ -82,7 +85,7 @@ class InstanceTable {
   void protect(TimePoint now);
   void forget_gone(TimePoint now);
   void complain(const std::string& key, const Error& error);
-  Instance adjusted(const Instance& instance) const;
+  Instance adjusted(const Instance& instance, const std::string& override_copy) const;
 
   const std::string service_;
   const std::string registry_;
@@ -98,6 +101,7 @@ class InstanceTable {
   std::optional<TimePoint> protect_deferred_;  // the time of the last change that protect() has not seen
   bool changed_ = false;
   bool from_copy_ = false;
+  bool uses_override_copies_ = false;
 };
 
 }  // namespace conclave::inline v1::internal

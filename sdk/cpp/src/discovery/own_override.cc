@@ -41,7 +41,7 @@ void OwnOverride::on_known_at(Revision revision, std::uint64_t epoch) {
   read_at_ = kNever;
   revision_ = revision;
   epoch_ = epoch;
-  logged_ = false;
+  denied_ = false;
 }
 
 void OwnOverride::follow() {
@@ -81,9 +81,9 @@ void OwnOverride::accept(const KeyValue* kv) const {
 }
 
 void OwnOverride::postpone(std::chrono::minutes delay) {
-  if (!std::exchange(logged_, true))
+  if (!std::exchange(denied_, true))
     core_->log(LogLevel::kInfo,
-               key_ + ": the user may not read this override, so it does not affect the record's Addr");
+               key_ + ": the user may not read this override, so the record keeps the copy that operators write");
   read_at_ = after(delay);
 }
 

@@ -26,6 +26,7 @@ class OwnOverride : public std::enable_shared_from_this<OwnOverride> {
 
   const std::string& key() const { return key_; }
   TimePoint read_at() const { return read_at_; }  // when a read is due; kNever while the key is followed
+  bool denied() const { return denied_; }
 
   void on_forbidden();  // by the user's roles, so that no read was sent
   // Takes the result of a read that was sent in `epoch`. A missing permission is not an error.
@@ -54,7 +55,7 @@ class OwnOverride : public std::enable_shared_from_this<OwnOverride> {
   std::uint64_t epoch_ = 0;
   std::shared_ptr<Follower> follower_;
   Assumption assumption_ = Assumption::kPossible;
-  bool logged_ = false;
+  bool denied_ = false;
 };
 
 }  // namespace conclave::inline v1::internal

@@ -1,4 +1,4 @@
-// A registration reflects its override in the field Addr.
+// A registration reflects its override in the fields Addr and override.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -44,13 +44,13 @@ bool addr_becomes(const Client& client, bool present) {
       30s);
 }
 
-TEST(OwnOverride, ChangesOnlyAddr) {
+TEST(OwnOverride, ChangesOnlyAddrAndTheCopy) {
   const testing::TestServer server;
   const Client client = server.client();
   const Registered instance(client);
   const std::string original = stored(client).value;
   for (const char* value : {kDrain, R"({"weight":0})", R"({"health":{"level":"critical"}})"}) {
-    (void)client.put(kOverride, R"({"weight":5,"metadata":{"k":"v"}})").or_throw();  // needs no write
+    (void)client.put(kOverride, R"({"metadata":{"k":"v"}})").or_throw();  // needs no write
     (void)client.put(kOverride, value).or_throw();
     (void)client.put(kOverride, "invalid").or_throw();
     ASSERT_TRUE(addr_becomes(client, false)) << value;

@@ -141,13 +141,6 @@ Result<Json> parse_any_record(std::string_view text) {
   return convert_foreign_record(*value);
 }
 
-bool usable_under(const Instance& instance, std::string_view override_value) {
-  if (override_value.empty()) return instance.usable();
-  Instance adjusted = instance;
-  if (const auto wanted = Override::decode(override_value)) wanted->lay_over(adjusted);
-  return adjusted.usable();
-}
-
 }  // namespace
 
 bool valid_name(std::string_view name) {
@@ -233,9 +226,20 @@ std::string encode_record(const Instance& instance, std::string_view override_va
       .set("started_ms", instance.started_ms);
   if (!instance.tags.empty()) record.set("tags", Json::Array(instance.tags.begin(), instance.tags.end()));
   if (instance.health_unknown) record.set("health_unknown", true);
-  if (usable_under(instance, override_value)) record.set("Addr", instance.host_port());
+  Instance adjusted{.weight = instance.weight, .health = {instance.health.level}, .draining = instance.draining};
+  if (const auto wanted = Override::decode(override_value.empty() ? "{}" : override_value)) {
+    wanted->lay_over(adjusted);
+    if (Json copy = wanted->copy(); !copy.is_null()) record.set("override", std::move(copy));
+  }
+  if (adjusted.usable()) record.set("Addr", instance.host_port());
   // Go matches field names in any letter case, and the last one wins. grpc-go panics if it compares a map here.
   return record.set("Metadata", Json()).dump();
+}
+
+std::string override_copy(std::string_view record) {
+  if (record.find(R"("override")") == std::string_view::npos) return {};  // saves parsing most records twice
+  const Json parsed = Json::parse(record).value_or(Json());
+  return parsed.has("v") && parsed.has("override") ? parsed["override"].dump() : "";
 }
 
 Result<Instance> decode_record(std::string_view text) {
@@ -277,6 +281,14 @@ Result<Override> Override::decode(std::string_view text) {
 }
 
 void Override::lay_over(Instance& instance) const { (void)read_adjustable(record_, instance); }  // it was decoded
+
+Json Override::copy() const {
+  Json copy;
+  for (const char* name : {"draining", "weight"})
+    if (record_.has(name)) copy.set(name, record_[name]);
+  if (record_["health"].has("level")) copy.set("health", Json::object().set("level", record_["health"]["level"]));
+  return copy;
+}
 
 }  // namespace internal
 }  // namespace v1

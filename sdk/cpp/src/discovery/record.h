@@ -43,9 +43,10 @@ std::string_view service_in_key(std::string_view key, std::string_view root);
 std::string override_prefix(std::string_view service, std::string_view registry = kServicesPrefix);
 std::string record_key(const Instance& instance, std::string_view registry = kServicesPrefix);
 
-// Includes `Addr`, for etcd's gRPC resolver, if the instance is usable under `override_value`. An empty or invalid
-// override is ignored.
+// Includes a copy of `override_value`, and `Addr`, for etcd's gRPC resolver, if the instance is usable under it. An
+// empty or invalid override is ignored.
 std::string encode_record(const Instance& instance, std::string_view override_value = {});
+std::string override_copy(std::string_view record);  // empty if the record has none
 // Unknown members are ignored. kInvalidArgument: required ones are missing, or a value is of the wrong kind or range.
 Result<Instance> decode_record(std::string_view text);
 // Reads a stored key, whose value may also be in a format of foreign_record.h. Service and id come from the key.
@@ -57,6 +58,7 @@ class Override {
  public:
   static Result<Override> decode(std::string_view text);  // kInvalidArgument as for a record
   void lay_over(Instance& instance) const;
+  Json copy() const;  // for readers of the record: without the operator's texts; null if nothing is left
   bool operator==(const Override& other) const { return record_.dump() == other.record_.dump(); }
 
  private:

@@ -120,7 +120,7 @@ Task<Status> RegistrationCore::drain(DrainOptions options) {
   const TimePoint grace_over = after(options.grace);
   const std::uint64_t marked = begin_draining();
   // The grace is of use only once others know, but a cluster that does not respond must not prolong it.
-  const auto announced = [this, marked] { return !may_exist() || is_final() || progress().stored_version >= marked; };
+  const auto announced = [this, marked] { return is_absent() || progress().stored_version >= marked; };
   (void)co_await wait_until(*core_, changed_, announced, Limit(options.call, core_->call_timeout()).until(grace_over));
   co_await wait_for_idle(options, grace_over);
 
@@ -128,7 +128,7 @@ Task<Status> RegistrationCore::drain(DrainOptions options) {
   const auto removed = [this] { return is_final(); };
   const Status waited = co_await wait_until(*core_, changed_, removed, Limit(options.call, core_->call_timeout()));
   const Progress now = progress();
-  if (waited) co_return now.state == RegistrationState::kDisplaced ? fail(Code::kAborted, now.why) : Status();
+  if (waited) co_return now.displaced.empty() ? Status() : fail(Code::kAborted, now.displaced);
   Error error = explain_timeout(waited.error(), kChangeUnconfirmed);
   if (!now.reported.empty()) error.message += ": " + now.reported;
   error.message += "; it is removed in the background, or expires with its lease";
@@ -138,7 +138,7 @@ Task<Status> RegistrationCore::drain(DrainOptions options) {
 
 Task<void> RegistrationCore::wait_for_idle(const DrainOptions& options, TimePoint grace_over) {
   const Limit grace(grace_over, options.call.stop);
-  const auto absent = [this] { return !may_exist() || is_final(); };
+  const auto absent = [this] { return is_absent(); };
   while (!absent() && !grace.stopped() && !grace.expired() && !core_->ended()) {
     TimePoint next_poll = kNever;
     if (options.idle) {
@@ -148,6 +148,11 @@ Task<void> RegistrationCore::wait_for_idle(const DrainOptions& options, TimePoin
     }
     (void)co_await wait_until(*core_, changed_, absent, grace.until(next_poll));
   }
+}
+
+bool RegistrationCore::is_absent() const {
+  const MutexGuard lock(mutex_);
+  return !may_exist() || progress_.is_final() || !progress_.displaced.empty();
 }
 
 void RegistrationCore::begin_removal() {
@@ -198,18 +203,34 @@ std::optional<LeasedKey::Value> RegistrationCore::last_value() {
   return Value{encode_record(record_), version_};
 }
 
-// A first registration takes the ID over. Later on, a newer instance keeps it.
-bool RegistrationCore::yields_to(const KeyValue& other) {
+// Without permission for the override, the registration keeps the copy that a ServiceAdmin has put into the record.
+void RegistrationCore::on_found(const KeyValue& kv) {
+  if (own_override_->denied() && decode_record(kv.key, kv.value)) on_override(override_copy(kv.value));
+}
+
+// A first registration takes the ID over. Later on, a newer instance keeps it for as long as its record exists.
+LeasedKey::Yield RegistrationCore::yields_to(const KeyValue& other) {
   const auto theirs = decode_record(other.key, other.value);
   const MutexGuard lock(mutex_);
-  if (!theirs || progress_.stored_version == 0 || !started_later(*theirs, record_)) return false;
-  set_state(RegistrationState::kDisplaced,
-            "a newer instance took the id " + id_ + ": " + theirs->host_port() + ", start " + theirs->start);
-  return true;
+  if (!theirs || progress_.stored_version == 0 || !started_later(*theirs, record_)) {
+    end_displacement();
+    return Yield::kNo;
+  }
+  progress_.displaced = "a newer instance took the id " + id_ + ": " + theirs->host_port() + ", start " + theirs->start;
+  if (!record_.draining) set_state(RegistrationState::kDisplaced, progress_.displaced);
+  changed_.notify();
+  return Yield::kWhileTaken;
+}
+
+void RegistrationCore::end_displacement() {
+  if (progress_.state != RegistrationState::kDisplaced) return;
+  progress_.displaced.clear();
+  set_state(RegistrationState::kRegistering, "the newer instance is gone; registering again");
 }
 
 void RegistrationCore::on_stored(std::uint64_t version) {
   const MutexGuard lock(mutex_);
+  end_displacement();  // a restore can bring the own record back
   progress_.stored_version = version;
   progress_.reported.clear();
   if (progress_.state == RegistrationState::kRegistering && !record_.draining)
@@ -222,12 +243,13 @@ void RegistrationCore::on_lost(Loss loss, const std::string& why) {
   const MutexGuard lock(mutex_);
   if (progress_.state == RegistrationState::kRegistered)
     set_state(RegistrationState::kRegistering, why + "; registering again");
+  if (loss == Loss::kKey) end_displacement();
   changed_.notify();
 }
 
 void RegistrationCore::on_error(const Error& error) {
   const MutexGuard lock(mutex_);
-  if (progress_.is_final()) return;
+  if (progress_.is_final() || progress_.state == RegistrationState::kDisplaced) return;
   progress_.why = to_string(error);
   if (!cluster_refused(error) || std::exchange(progress_.reported, error.message) == error.message) return;
   const char* const action = record_.draining ? ": cannot deregister" : ": cannot register";

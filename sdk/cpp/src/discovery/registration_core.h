@@ -39,6 +39,7 @@ class RegistrationCore final : public LeasedKey, public std::enable_shared_from_
   Task<Status> drain(DrainOptions options);
 
   void set_health(Health health) CONCLAVE_EXCLUDES(mutex_);
+  void begin_removal() CONCLAVE_EXCLUDES(mutex_);
   void forget() CONCLAVE_EXCLUDES(mutex_);  // removes it in the background; on_state does not run afterwards
   void abandon(const std::string& why) CONCLAVE_EXCLUDES(mutex_);  // the registry has ended
 
@@ -48,17 +49,21 @@ class RegistrationCore final : public LeasedKey, public std::enable_shared_from_
   // What the waits look at.
   struct Progress {
     RegistrationState state = RegistrationState::kRegistering;
-    std::string why;       // of the state, or the last obstacle
-    std::string reported;  // the message of the last reported error, until a write succeeds
+    std::string why;        // of the state, or the last obstacle
+    std::string reported;   // the message of the last reported error, until a write succeeds
+    std::string displaced;  // describes the newer instance while it has the ID
     std::uint64_t stored_version = 0;
 
-    bool is_final() const { return state == RegistrationState::kDisplaced || state == RegistrationState::kGone; }
-    bool accepts_updates() const { return !is_final() && state != RegistrationState::kDraining; }
+    bool is_final() const { return state == RegistrationState::kGone; }
+    bool accepts_updates() const {
+      return state == RegistrationState::kRegistering || state == RegistrationState::kRegistered;
+    }
   };
 
   Value value() override CONCLAVE_EXCLUDES(mutex_);
   std::optional<Value> last_value() override CONCLAVE_EXCLUDES(mutex_);
-  bool yields_to(const KeyValue& other) override CONCLAVE_EXCLUDES(mutex_);
+  void on_found(const KeyValue& kv) override CONCLAVE_EXCLUDES(mutex_);
+  Yield yields_to(const KeyValue& other) override CONCLAVE_EXCLUDES(mutex_);
   std::optional<std::string> take_assumption() override { return own_override_->take_assumption(); }
   void on_assumption_held(Revision revision, std::uint64_t epoch) override {
     own_override_->on_known_at(revision, epoch);
@@ -75,9 +80,10 @@ class RegistrationCore final : public LeasedKey, public std::enable_shared_from_
   Error update_error(const Progress& now) const;
   std::uint64_t begin_draining() CONCLAVE_EXCLUDES(mutex_);  // returns the first version that has the mark
   Task<void> wait_for_idle(const DrainOptions& options, TimePoint grace_over);
-  void begin_removal() CONCLAVE_EXCLUDES(mutex_);
+  bool is_absent() const CONCLAVE_EXCLUDES(mutex_);
 
   std::uint64_t record_changed() CONCLAVE_REQUIRES(mutex_);  // returns the new version
+  void end_displacement() CONCLAVE_REQUIRES(mutex_);
   void mark_draining() CONCLAVE_REQUIRES(mutex_);
   void set_state(RegistrationState state, const std::string& why) CONCLAVE_REQUIRES(mutex_);
   void notify_application() CONCLAVE_REQUIRES(mutex_);

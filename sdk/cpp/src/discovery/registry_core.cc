@@ -54,8 +54,9 @@ Status RegistryCore::check_room(const std::string& key) {
     return fail(Code::kResourceExhausted,
                 "at most " + std::to_string(kRegistrationsMax) + " registrations are allowed in one registry");
   for (const RegistrationPtr& other : registrations_) {
-    if (other->key() == key && !other->is_leaving())
-      return fail(Code::kInvalidArgument, key + " is registered by this registry already");
+    if (other->key() != key) continue;
+    if (other->state() == RegistrationState::kDisplaced) other->begin_removal();  // the new one replaces it
+    if (!other->is_leaving()) return fail(Code::kInvalidArgument, key + " is registered by this registry already");
   }
   return {};
 }

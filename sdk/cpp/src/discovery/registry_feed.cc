@@ -89,6 +89,7 @@ void RegistryFeed::on_list(RegistryKeys keys, Listing all) {
   } else if (std::exchange(overrides_missing_, std::nullopt) && !options_.overrides_optional) {
     core_->loop().at(BootClock::now(), weak_call(records_.get(), &Follower::start));
   }
+  if (keys == RegistryKeys::kOverrides) overrides_denied_ = false;
   sink_.on_list(keys, std::move(all.keys()));
   publish_soon();
 }
@@ -106,13 +107,14 @@ void RegistryFeed::on_error(RegistryKeys keys, const Error& error) {
     if (records_missing_) records_missing_ = error;
     return;
   }
-  if (!overrides_missing_) return;
   if (options_.overrides_optional && error.code == Code::kPermissionDenied) {
-    core_->log(LogLevel::kWarning, options_.overrides + ": ignoring overrides: " + to_string(error));
+    if (std::exchange(overrides_denied_, true)) return;
+    core_->log(LogLevel::kWarning, options_.overrides + ": using only the copies in the records: " + to_string(error));
+    sink_.on_overrides_denied();
     overrides_missing_.reset();
     return publish_soon();
   }
-  overrides_missing_.emplace(error).message = options_.overrides + ": " + error.message;
+  if (overrides_missing_) overrides_missing_.emplace(error).message = options_.overrides + ": " + error.message;
 }
 
 void RegistryFeed::on_timer() {

@@ -29,6 +29,7 @@ class RegistrySink {
   virtual void on_outage(const Outage& outage) = 0;  // precedes the changes that follow it
   virtual void on_list(RegistryKeys keys, std::vector<KeyValue> all) = 0;
   virtual void on_events(RegistryKeys keys, const std::vector<Event>& events) = 0;
+  virtual void on_overrides_denied() {}  // until their next list; only if they are optional
   // First called when both lists are loaded.
   virtual Publication on_publish(Revision revision, std::uint64_t resets) = 0;
 };
@@ -77,6 +78,7 @@ class RegistryFeed : public std::enable_shared_from_this<RegistryFeed> {
   Condition published_;                                   // also notified at the end
   TimePoint timer_at_ CONCLAVE_GUARDED_BY(mutex_) = kNever;
   Loop::TimerId timer_ CONCLAVE_GUARDED_BY(mutex_) = 0;
+  bool overrides_denied_ CONCLAVE_GUARDED_BY(mutex_) = false;
   bool ended_ CONCLAVE_GUARDED_BY(mutex_) = false;
 };
 

@@ -11,6 +11,7 @@
 #include "conclave/range_pager.h"
 #include "discovery/record.h"
 #include "discovery/service_tables.h"
+#include "runtime/host.h"
 #include "runtime/retry.h"
 
 namespace conclave {
@@ -22,9 +23,10 @@ constexpr std::int64_t kServiceKeysPerPage = 5000;
 
 // Reads the keys below `prefix` at `revision`, which the first response sets if it is zero.
 Result<std::vector<KeyValue>> read_service_keys(const Client& client, const std::string& prefix, Revision& revision,
-                                                const CallOptions& call) {
-  RangePager pager(client,
-                   {.key = prefix, .prefix = true, .limit = kServiceKeysPerPage, .revision = revision, .call = call});
+                                                const CallOptions& call, bool keys_only = false) {
+  RangeOptions range{.key = prefix, .prefix = true, .limit = kServiceKeysPerPage, .revision = revision, .call = call};
+  range.keys_only = keys_only;
+  RangePager pager(client, std::move(range));
   std::vector<KeyValue> keys;
   while (!pager.done()) {
     auto found = pager.next();
@@ -76,13 +78,36 @@ Status check_service_name(std::string_view name) {
       "a service name has 1 to 128 letters, digits, dots, dashes or underscores, and starts with a letter or digit");
 }
 
-// Sets one field of an instance's override, or removes the field if `value` is null.
+// Updates a record's copy of its override, because the owner may be stalled, idle or without permission. It leaves a
+// record alone that encode_record() cannot reproduce. drain_warning() reports a failure.
+void copy_override(const Client& client, const std::string& registry, const std::string& record_key,
+                   const std::string& key, const CallOptions& call) {
+  constexpr int kAttempts = 3;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    const KeyValue record = client.get(record_key, {.call = call}).value_or(std::nullopt).value_or(KeyValue{});
+    const auto instance = internal::decode_record(record_key, record.value, registry);
+    if (!instance || internal::encode_record(*instance, internal::override_copy(record.value)) != record.value) return;
+    const auto read = client.get(key, {.call = call});
+    if (!read) return;
+    const KeyValue wanted = read->value_or(KeyValue{});
+    const std::string value = internal::encode_record(*instance, wanted.value);
+    if (value == record.value) return;
+    Txn change;
+    change.when(compare::mod_revision(key) == wanted.mod_revision)
+        .when(compare::mod_revision(record_key) == record.mod_revision)
+        .then(op::put(record_key, value, {.ignore_lease = true}));
+    if (const auto result = client.commit(change, call); !result || result->succeeded) return;
+  }
+}
+
+// Sets one field of an instance's override, or removes the field if `value` is null. An empty `field` removes all.
 Status set_override_field(const Client& client, const std::string& registry, std::string_view service,
                           std::string_view id, const std::string& field, const internal::Json& value,
                           const CallOptions& call) {
   if (auto valid = check_service_name(service); !valid) return valid;
   const std::string key = internal::override_prefix(service, registry) + std::string(id);
-  const auto record = client.get(internal::service_prefix(service, registry) + std::string(id), {.call = call});
+  const std::string record_key = internal::service_prefix(service, registry) + std::string(id);
+  const auto record = client.get(record_key, {.call = call});
   if (!record) return fail(record.error());
   const auto read = client.get(key, {.call = call});
   if (!read) return fail(read.error());
@@ -91,7 +116,7 @@ Status set_override_field(const Client& client, const std::string& registry, std
     return fail(Code::kNotFound,
                 "instance " + std::string(service) + "/" + std::string(id) + " is not registered below " + registry);
   const KeyValue stored = read->value_or(KeyValue{.value = "{}"});
-  const auto before = internal::Json::parse(internal::strip_padding(stored.value));
+  const auto before = internal::Json::parse(field.empty() ? "{}" : internal::strip_padding(stored.value));
   if (!before || !before->is_object())
     return fail(Code::kFailedPrecondition, key + " is not a JSON object; correct or delete it");
   internal::Json::Object fields = before->members();
@@ -106,8 +131,9 @@ Status set_override_field(const Client& client, const std::string& registry, std
   change.then(fields.empty() ? op::del(key) : op::put(key, after));
   const auto result = client.commit(change, call);
   if (!result) return fail(result.error());
-  if (result->succeeded) return {};
-  return fail(Code::kAborted, "another client changed " + key + " at the same time; try again");
+  if (!result->succeeded) return fail(Code::kAborted, "another client changed " + key + " at the same time; try again");
+  copy_override(client, registry, record_key, key, call);
+  return {};
 }
 
 }  // namespace
@@ -137,6 +163,35 @@ Result<ServiceInstances> ServiceAdmin::service(std::string_view name, const Call
   return found->services.empty() ? ServiceInstances{.name = std::string(name)} : std::move(found->services.front());
 }
 
+Result<std::vector<StoredOverride>> ServiceAdmin::overrides(std::string_view service, const CallOptions& call) const {
+  if (auto valid = check_service_name(service); !valid && !service.empty()) return fail(std::move(valid.error()));
+  const std::string root = internal::overrides_root(prefix_);
+  const std::string scope = service.empty() ? "" : std::string(service) + "/";
+  Revision revision{};
+  const auto stored = read_service_keys(client_, root + scope, revision, call);
+  const auto records =
+      stored && !stored->empty() ? read_service_keys(client_, prefix_ + scope, revision, call, true) : stored;
+  if (!records) return fail(records.error());
+  std::vector<StoredOverride> found;
+  for (const KeyValue& kv : *stored) {
+    const auto name = internal::parse_record_key(kv.key, root);
+    if (!name) continue;  // of another registry
+    found.push_back({std::string(name->service), std::string(name->id), kv.value,
+                     std::ranges::binary_search(*records, prefix_ + kv.key.substr(root.size()), {}, &KeyValue::key)});
+  }
+  return found;
+}
+
+Status ServiceAdmin::remove_override(std::string_view service, std::string_view id, const CallOptions& call) const {
+  return set_override_field(client_, prefix_, service, id, "", {}, call);
+}
+
+std::optional<std::string> ServiceAdmin::restart_warning(std::string_view id) {
+  if (!internal::is_default_instance_id(id)) return std::nullopt;
+  return "the ID is generated, so the override no longer applies once the instance restarts; register it with a "
+         "fixed ID to keep overrides";
+}
+
 Status ServiceAdmin::set_draining(std::string_view service, std::string_view id, bool draining,
                                   const CallOptions& call) const {
   return set_override_field(client_, prefix_, service, id, "draining",
@@ -155,24 +210,23 @@ std::optional<std::string> ServiceAdmin::drain_warning(std::string_view service,
                                                        std::chrono::milliseconds grace, const CallOptions& call) const {
   constexpr std::chrono::milliseconds kPoll{25};
   const std::string key = internal::service_prefix(service, prefix_) + std::string(id);
-  const std::string warning =
-      "callers that read " + key + " directly, such as etcd's gRPC resolver, may still use the instance: ";
+  const std::string override_key = internal::override_prefix(service, prefix_) + std::string(id);
   const auto deadline = internal::after(grace);
   while (true) {
     const auto stored = client_.get(key, {.call = call});
-    if (!stored) return warning + "cannot read the record: " + stored.error().message;
-    const std::optional<KeyValue>& kv = *stored;
-    if (!kv) return std::nullopt;
-    const auto record = internal::Json::parse(kv->value).value_or(internal::Json());
-    const std::string& start = record["start"].text();
-    if (!record.has("v") || start.empty())
-      return warning + "another program owns the record; stop or deregister the instance there";
-    if (!record.has("Addr")) return std::nullopt;
-    if (start.starts_with("gateway"))
-      return warning + "a gateway updates the record only at the instance's next heartbeat, if it has a TTL check";
+    const auto wanted = stored ? client_.get(override_key, {.call = call}) : stored;
+    if (!wanted) return "cannot check whether the change has reached " + key + ": " + wanted.error().message;
+    if (!*stored) return std::nullopt;
+    auto instance = internal::decode_record(key, (*stored)->value, prefix_).value_or(Instance{});
+    if (const auto active = internal::Override::decode(*wanted ? (*wanted)->value : "{}")) active->lay_over(instance);
+    const auto record = internal::Json::parse((*stored)->value).value_or(internal::Json());
+    const bool foreign = !record.has("v") || instance.start.empty();
+    if ((foreign || record.has("Addr")) == instance.usable()) return std::nullopt;
+    const std::string warning = "callers that read only " + key + ", such as etcd's gRPC resolver, may still " +
+                                (instance.usable() ? "skip" : "use") + " the instance: ";
+    if (foreign) return warning + "another program owns the record; stop or deregister the instance there";
     if (internal::BootClock::now() >= deadline)
-      return warning + "it has not removed Addr from its record; check that it is running and may read " +
-             internal::override_prefix(service, prefix_) + std::string(id);
+      return warning + "the record was not updated; repeat the change as a user that may write it";
     internal::pause_until(internal::after(kPoll), call.stop);
   }
 }

@@ -105,9 +105,10 @@ KeyKeeper::Due KeyKeeper::find_due() {
     const LeasedKey::Plan plan = entry->key->plan();
     if (std::exchange(entry->goal, plan.goal) != Goal::kRemove && plan.goal == Goal::kRemove) entry->retry_at = {};
     // Anything after our own last write is another client's doing, or the end of our lease.
-    if (entry->changed_at.exchange(0) > entry->mod_revision) entry->look = true;
+    if (entry->changed_at.exchange(0) > (entry->yielded ? 0 : entry->mod_revision)) entry->look = true;
     if (plan.goal == Goal::kWait || (plan.goal == Goal::kUpdate && !entry->key->may_exist())) continue;
-    const bool work = plan.goal == Goal::kRemove || entry->look || entry->stored_version != plan.version;
+    const bool work =
+        plan.goal == Goal::kRemove || entry->look || (!entry->yielded && entry->stored_version != plan.version);
     const TimePoint work_at = std::max(work ? now : plan.prepare_at, entry->retry_at);
     if (work_at > now) {
       due.wake_at = std::min(due.wake_at, work_at);
@@ -132,8 +133,9 @@ Task<void> KeyKeeper::settle(Batch batch) {
   co_await remove(leaving);
   co_await prepare(batch);
   co_await look(batch);
-  std::erase_if(
-      batch, [](const EntryPtr& entry) { return entry->ended || entry->stored_version == entry->key->plan().version; });
+  std::erase_if(batch, [](const EntryPtr& entry) {
+    return entry->ended || entry->yielded || entry->stored_version == entry->key->plan().version;
+  });
   co_await write(batch);
 }
 
@@ -170,14 +172,21 @@ Task<void> KeyKeeper::look(Batch& batch) {
 }
 
 void KeyKeeper::on_found(Entry& entry, const RangeResult& found, std::uint64_t epoch) {
-  entry.look = false;
+  entry.look = entry.yielded = false;
   entry.follow_epoch.reset();
   entry.stored_version.reset();
   entry.mod_revision = found.kvs.empty() ? 0 : number(found.kvs.front().mod_revision);
   if (found.kvs.empty()) return entry.key->on_lost(LeasedKey::Loss::kKey, "its key was deleted");
   const KeyValue& kv = found.kvs.front();
+  entry.key->on_found(kv);
   if (kv.lease != session_->lease()) {
-    if (entry.key->yields_to(kv)) end_entry(entry, LeasedKey::End::kAbandoned);
+    const LeasedKey::Yield yield = entry.key->yields_to(kv);
+    if (yield == LeasedKey::Yield::kPermanently) end_entry(entry, LeasedKey::End::kAbandoned);
+    if (yield != LeasedKey::Yield::kWhileTaken) return;
+    entry.yielded = true;
+    entry.key->may_exist_ = false;
+    entry.former_leases.clear();
+    entry.follow_epoch = epoch;
     return;
   }
   entry.key->may_exist_ = true;

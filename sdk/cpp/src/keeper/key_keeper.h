@@ -58,6 +58,7 @@ class KeyKeeper final : public SessionOwner, public std::enable_shared_from_this
     std::optional<std::uint64_t> stored_version;  // unset: a write is due
     std::vector<LeaseId> former_leases;           // given up, but the cluster may still have the key under one of them
     bool uncertain = false;                       // a put got no response, and may still create the key
+    bool yielded = false;                         // another owner has the key, so no write is due
     bool ended = false;
 
     bool refused = false;  // for its content, so its next request is not batched

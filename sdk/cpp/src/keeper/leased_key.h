@@ -36,10 +36,11 @@ class LeasedKey {
   };
 
   enum class Loss : std::uint8_t { kKey, kLease };
+  enum class Yield : std::uint8_t { kNo, kWhileTaken, kPermanently };
   enum class End : std::uint8_t {
     kRemoved,
     kRemovedForNow,  // a write without a response may still store it again
-    kAbandoned,      // it has yielded, or the keeper has ended
+    kAbandoned,      // it has yielded permanently, or the keeper has ended
   };
 
   explicit LeasedKey(std::string key) : key_(std::move(key)) {}
@@ -53,8 +54,9 @@ class LeasedKey {
   virtual Plan plan() = 0;  // called for all keys after each KeyKeeper::wake(), so it must be cheap
   virtual Value value() = 0;
   virtual std::optional<Value> last_value() { return std::nullopt; }  // to store just before the removal
-  // The key has another lease. Returns true to leave it to that owner permanently, and false to overwrite it.
-  virtual bool yields_to(const KeyValue& other) = 0;
+  virtual void on_found(const KeyValue& /*kv*/) {}  // the key was read; precedes yields_to() and value()
+  // The key has another lease. kNo overwrites it. After kWhileTaken, the keeper reads the key again at each change.
+  virtual Yield yields_to(const KeyValue& other) = 0;
   // Returns another key that value() assumes to be missing, or nothing. The next write fails unless that is true.
   virtual std::optional<std::string> take_assumption() { return std::nullopt; }
   virtual void on_assumption_held(Revision /*revision*/, std::uint64_t /*epoch*/) {}

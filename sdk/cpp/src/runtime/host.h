@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "runtime/platform.h"
 #include "runtime/random.h"
@@ -20,6 +21,14 @@ inline std::string default_instance_id() {
     if (!allowed) c = '-';
   }
   return (host.empty() ? "host" : host) + "-" + std::to_string(platform().process_id()) + "-" + random_hex(8);
+}
+
+// Whether `id` ends as those of default_instance_id() do.
+inline bool is_default_instance_id(std::string_view id) {
+  const std::size_t random = id.find_last_not_of("0123456789abcdef");
+  if (random == id.npos || random == 0 || id.size() - random != 9 || id[random] != '-') return false;
+  const std::size_t process = id.find_last_not_of("0123456789", random - 1);
+  return process != id.npos && process + 1 < random && id[process] == '-';
 }
 
 }  // namespace conclave::inline v1::internal

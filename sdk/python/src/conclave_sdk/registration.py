@@ -25,7 +25,7 @@ class RegistrationState(IntEnum):
 
     REGISTERING = 0  #: not in the cluster, and still trying
     REGISTERED = 1
-    DISPLACED = 2  #: by a newer instance with the same ID; final
+    DISPLACED = 2  #: by a newer instance with the same ID; it registers again once that one is gone
     DRAINING = 3
     GONE = 4
 
