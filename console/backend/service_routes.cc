@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::size_t kInstancesPerPage = 100;
 constexpr std::size_t kDistinctNamesMax = 20;
+constexpr std::size_t kOverrideBytesShown = 200;
 
 const char* health_text(conclave::HealthLevel level) {
   if (level == conclave::HealthLevel::kPassing) return "passing";
@@ -68,16 +69,34 @@ Json unreadable_json(const std::vector<conclave::UnreadableRecord>& records) {
   return {{"count", records.size()}, {"first", first}};
 }
 
-Json drain_result(const Parameters& given, const conclave::ServiceAdmin& admin) {
-  const auto warning = admin.drain_warning(given.text("service"), given.text("id"));
-  return warning ? Json{{"warning", *warning}} : Json::object();
+Json orphaned_overrides(const conclave::ServiceAdmin& admin, const std::string& service) {
+  auto overrides = admin.overrides(service).or_throw();
+  std::erase_if(overrides, [](const conclave::StoredOverride& one) { return one.registered; });
+  Json first = Json::array();
+  for (std::size_t i = 0; i < std::min(overrides.size(), kInstancesPerPage); ++i) {
+    const conclave::StoredOverride& one = overrides[i];
+    first.push_back({{"service", one.service}, {"id", one.id}, {"value", one.value.substr(0, kOverrideBytesShown)}});
+  }
+  return {{"count", overrides.size()}, {"first", first}};
+}
+
+// `adds` is false if the request only removed an override or one of its fields.
+Json override_result(const Parameters& given, const conclave::ServiceAdmin& admin, bool adds) {
+  Json result = Json::object();
+  if (const auto warning = admin.drain_warning(given.text("service"), given.text("id"))) result["warning"] = *warning;
+  if (const auto warning = conclave::ServiceAdmin::restart_warning(given.text("id")); warning && adds)
+    result["restart_warning"] = *warning;
+  return result;
 }
 
 Json get_services(const Call& /*call*/, const conclave::ServiceAdmin& admin) {
   Json services = Json::array();
   const auto listing = admin.listing().or_throw();
   for (const auto& service : listing.services) services.push_back(service_summary(service));
-  return {{"services", services}, {"prefix", admin.prefix()}, {"stray_keys", unreadable_json(listing.stray_keys)}};
+  return {{"services", services},
+          {"prefix", admin.prefix()},
+          {"stray_keys", unreadable_json(listing.stray_keys)},
+          {"orphaned_overrides", orphaned_overrides(admin, "")}};
 }
 
 Json get_service(const Call& call, const conclave::ServiceAdmin& admin) {
@@ -95,13 +114,14 @@ Json get_service(const Call& call, const conclave::ServiceAdmin& admin) {
           {"matching", matching},
           {"instances", instances},
           {"prefix", admin.prefix()},
-          {"unreadable", unreadable_json(service.unreadable_records)}};
+          {"unreadable", unreadable_json(service.unreadable_records)},
+          {"orphaned_overrides", orphaned_overrides(admin, service.name)}};
 }
 
 Json drain_instance(const Call& call, const conclave::ServiceAdmin& admin) {
   const Parameters& given = call.parameters;
   admin.set_draining(given.text("service"), given.text("id"), given.json("draining").get<bool>()).or_throw();
-  return given.flag("draining") ? drain_result(given, admin) : Json::object();
+  return override_result(given, admin, given.flag("draining"));
 }
 
 Json weigh_instance(const Call& call, const conclave::ServiceAdmin& admin) {
@@ -110,7 +130,12 @@ Json weigh_instance(const Call& call, const conclave::ServiceAdmin& admin) {
   if (given.has("weight"))
     weight = static_cast<int>(std::min<std::int64_t>(given.integer("weight"), std::numeric_limits<int>::max()));
   admin.set_weight(given.text("service"), given.text("id"), weight).or_throw();
-  return weight == 0 ? drain_result(given, admin) : Json::object();
+  return override_result(given, admin, weight.has_value());
+}
+
+Json reset_instance(const Call& call, const conclave::ServiceAdmin& admin) {
+  admin.remove_override(call.parameters.text("service"), call.parameters.text("id")).or_throw();
+  return override_result(call.parameters, admin, false);
 }
 
 }  // namespace
@@ -124,6 +149,7 @@ std::vector<Route> service_routes(const std::string& registry_prefix) {
   return {{"/api/services", RouteKind::kRead, with_admin(get_services)},
           {"/api/service", RouteKind::kRead, with_admin(get_service)},
           {"/api/instance/drain", RouteKind::kWrite, with_admin(drain_instance)},
+          {"/api/instance/reset", RouteKind::kWrite, with_admin(reset_instance)},
           {"/api/instance/weight", RouteKind::kWrite, with_admin(weigh_instance)}};
 }
 

@@ -1,4 +1,4 @@
-// service list, show, watch, drain, undrain and weight.
+// service list, show, watch, drain, undrain, weight, overrides and reset.
 #include <algorithm>
 #include <set>
 
@@ -160,15 +160,19 @@ void run_service_watch(Context& context, const Arguments& arguments) {
   } while (changed.wait());
 }
 
-void warn_of_direct_callers(const conclave::ServiceAdmin& admin, const Arguments& arguments) {
+// `adds` is false if the command only removed an override or one of its fields.
+void report_override(const conclave::ServiceAdmin& admin, const Arguments& arguments, bool adds) {
+  print_line("OK");
+  if (const auto warning = conclave::ServiceAdmin::restart_warning(arguments.positional[1]); warning && adds)
+    warn(*warning);
   if (const auto warning = admin.drain_warning(arguments.positional[0], arguments.positional[1])) warn(*warning);
 }
 
 void set_draining(Context& context, const Arguments& arguments, bool draining) {
   const conclave::ServiceAdmin admin = open_service_admin(context, arguments);
   admin.set_draining(arguments.positional[0], arguments.positional[1], draining).or_throw();
-  print_line("OK");
-  if (draining) return warn_of_direct_callers(admin, arguments);
+  report_override(admin, arguments, draining);
+  if (draining) return;
   // The user may lack the permission to list the service.
   const auto service = admin.service(arguments.positional[0]).value_or(conclave::ServiceInstances{});
   const auto found = std::ranges::find(service.instances, arguments.positional[1], &conclave::Instance::id);
@@ -189,8 +193,25 @@ void run_service_weight(Context& context, const Arguments& arguments) {
   }
   const conclave::ServiceAdmin admin = open_service_admin(context, arguments);
   admin.set_weight(arguments.positional[0], arguments.positional[1], weight).or_throw();
-  print_line("OK");
-  if (weight == 0) warn_of_direct_callers(admin, arguments);
+  report_override(admin, arguments, weight.has_value());
+}
+
+void run_service_overrides(Context& context, const Arguments& arguments) {
+  Table table{.header = {"service", "id", "instance", "override"}, .align_left = true};
+  Json list = Json::array();
+  const std::string name = arguments.positional.empty() ? "" : arguments.positional[0];
+  const auto overrides = open_service_admin(context, arguments).overrides(name).or_throw();
+  for (const auto& [service, id, value, registered] : overrides) {
+    table.rows.push_back({service, id, registered ? "registered" : "missing", value});
+    list.push_back({{"service", service}, {"id", id}, {"registered", registered}, {"override", value}});
+  }
+  context.json() ? print_json(list) : context.show_with_header(table);
+}
+
+void run_service_reset(Context& context, const Arguments& arguments) {
+  const conclave::ServiceAdmin admin = open_service_admin(context, arguments);
+  admin.remove_override(arguments.positional[0], arguments.positional[1]).or_throw();
+  report_override(admin, arguments, false);
 }
 
 std::vector<Command> service_commands() {
@@ -228,7 +249,8 @@ std::vector<Command> service_commands() {
                         .min_arguments = 2,
                         .max_arguments = 2,
                         .summary = "Take an instance out of rotation",
-                        .details = "This lasts until undrain, even if the instance registers again with that ID.",
+                        .details = "This lasts until undrain, even if the instance registers again with that ID. "
+                                   "A generated ID changes at each restart.",
                         .example = "conclavectl service drain orders orders-1",
                         .options = {prefix},
                         .output = Output::kFixed,
@@ -247,11 +269,29 @@ std::vector<Command> service_commands() {
                         .min_arguments = 3,
                         .max_arguments = 3,
                         .summary = "Override the weight of an instance",
-                        .details = "WEIGHT is 0 to 65535, or \"reset\" for the weight that the instance registered.",
+                        .details = "WEIGHT is 0 to 65535, or \"reset\" for the weight that the instance registered. "
+                                   "The weight belongs to the ID, and a generated ID changes at each restart.",
                         .example = "conclavectl service weight orders orders-1 10",
                         .options = {prefix},
                         .output = Output::kFixed,
                         .run = run_service_weight},
+                       {.name = "overrides",
+                        .usage = "[NAME]",
+                        .max_arguments = 1,
+                        .summary = "List the overrides, including those whose instance is missing",
+                        .example = "conclavectl service overrides -w table",
+                        .options = {prefix},
+                        .output = Output::kJsonAndTable,
+                        .run = run_service_overrides},
+                       {.name = "reset",
+                        .usage = "NAME ID",
+                        .min_arguments = 2,
+                        .max_arguments = 2,
+                        .summary = "Remove the override of an instance, even if the instance is missing",
+                        .example = "conclavectl service reset orders orders-1",
+                        .options = {prefix},
+                        .output = Output::kFixed,
+                        .run = run_service_reset},
                        service_register_command()}}};
 }
 

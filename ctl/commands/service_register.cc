@@ -53,7 +53,6 @@ conclave::Health probe_once(const std::string& host, const probe::Target& target
   return outcome.health;
 }
 
-// Reports each change, because the record only says that the check fails, and is not seen in the program's log.
 conclave::HealthCheck read_health_check(const Arguments& arguments) {
   if (!arguments.given("check")) return {};
   const auto interval = arguments.duration("check-interval");
@@ -65,15 +64,10 @@ conclave::HealthCheck read_health_check(const Arguments& arguments) {
   if (!host) throw Failure(Exit::kBadArguments, "--check: " + host.error().message);
   if (const std::string warning = probe::warning_about_ssl_cert_file(); !warning.empty())
     print_diagnostic("conclavectl: " + warning);
-  return {
-      .check =
-          [host = *host, target, addresses = std::vector<std::string>(), last = conclave::Health::passing()]() mutable {
-            const conclave::Health now = probe_once(host, target, addresses);
-            if (now != last) print_diagnostic("conclavectl: check: " + (now.reason.empty() ? "ok" : now.reason));
-            return last = now;
-          },
-      .every = interval,
-      .timeout = std::chrono::milliseconds::max()};  // the probe has its own
+  return {.check = [host = *host, target,
+                    addresses = std::vector<std::string>()]() mutable { return probe_once(host, target, addresses); },
+          .every = interval,
+          .timeout = std::chrono::milliseconds::max()};  // the probe has its own
 }
 
 // A check that blocks until the service's port accepts a connection or `stop` fires, and passes from then on. The
@@ -126,11 +120,12 @@ conclave::ServiceOptions read_service(const Arguments& arguments) {
 
 void log_registration(const std::string& name, conclave::RegistrationState state, const std::string& why) {
   using State = conclave::RegistrationState;
-  static const std::map<State, std::string> texts = {{State::kRegistering, "not registered, retrying"},
-                                                     {State::kRegistered, "registered"},
-                                                     {State::kDisplaced, "replaced by an instance with the same ID"},
-                                                     {State::kDraining, "draining"},
-                                                     {State::kGone, "deregistered"}};
+  static const std::map<State, std::string> texts = {
+      {State::kRegistering, "not registered, retrying"},
+      {State::kRegistered, "registered"},
+      {State::kDisplaced, "replaced until the newer instance with the same ID is gone"},
+      {State::kDraining, "draining"},
+      {State::kGone, "deregistered"}};
   print_diagnostic("conclavectl: " + name + ": " + texts.at(state) +
                    (state == State::kRegistering && !why.empty() ? ": " + why : ""));
 }
@@ -146,15 +141,12 @@ void run_service_register(Context& context, const Arguments& arguments) {
   std::atomic<bool> waiting = !command.empty() && !arguments.given("check") && !arguments.flag("no-wait");
   std::stop_source withdrawn;
   if (waiting) service.health = wait_for_port(arguments, service, waiting, withdrawn.get_token());
-  std::stop_source displaced;
   std::atomic<bool> registered{false};
-  service.on_state = [name = service.service, displaced, &registered, last = conclave::RegistrationState::kRegistering](
+  service.on_state = [name = service.service, &registered, last = conclave::RegistrationState::kRegistering](
                          auto state, const std::string& why) mutable {
     if (state == conclave::RegistrationState::kRegistered) registered = true;
     // A repeated state is a refusal, which the client has logged.
-    if (std::exchange(last, state) != state && (registered || state == conclave::RegistrationState::kDisplaced))
-      log_registration(name, state, why);
-    if (state == conclave::RegistrationState::kDisplaced) displaced.request_stop();
+    if (std::exchange(last, state) != state && registered) log_registration(name, state, why);
   };
   // An outage of the cluster does not keep the program from starting, so it has to show in the log.
   context.report_warnings();
@@ -172,8 +164,7 @@ void run_service_register(Context& context, const Arguments& arguments) {
 
   int code = 0;
   if (command.empty()) {
-    wait_for_any({stop, displaced.get_token()});
-    if (displaced.stop_requested()) throw Failure(Exit::kError);
+    wait_for_any({stop});
   } else if (ChildProcess child(kill_after); !stop.stop_requested()) {
     child.start(command, {{"CONCLAVE_SERVICE_ID", added->id()}}).or_throw();
     while (const int signal = child.wait()) {

@@ -173,6 +173,7 @@ class Protection(ClusterTest):
     def test_read_only(self):
         console = Console(self, self.ctl, "--read-only")
         for path in ("key/put", "key/delete", "lease/revoke", "lock/release", "instance/drain", "instance/weight",
+                     "instance/reset",
                      "config/publish", "config/rollback", "config/promote", "config/abort", "config/widen", "config/schema"):
             self.assertIn("--read-only", console.post(path, status=403)["error"])
         self.assertTrue(console.get("session")["read_only"])

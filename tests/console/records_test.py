@@ -1,4 +1,4 @@
-"""The Services pages in Chromium, for another framework's registry."""
+"""The Services pages in Chromium: another framework's registry, and overrides without an instance."""
 import json
 import unittest
 
@@ -38,6 +38,27 @@ class OtherRegistry(ClusterTest, PageTest):
         self.field("Filter instances").fill("BLUE")
         expect(self.row("shop-1")).to_have_count(0)
         expect(self.row("shop-2")).to_contain_text("<b>Blue")
+
+    def test_the_override_of_a_generated_id_is_reported_listed_and_removed(self):
+        url = self.enterContext(running_console(self.members))
+        self.page = self.enterContext(checked_page(self.enterContext(running_browser()), url))
+        generated = "node-7-0a1b2c3d"
+        self.ctl("put", f"/services/cart/{generated}", "10.0.0.1:80")
+        self.page.goto("/services")
+        self.link("cart").click()
+        self.button(f"Set weight of {generated}").click()
+        self.field("Weight").fill("5")
+        self.confirm("Set weight")
+        expect(self.alert("ends when the instance restarts")).to_be_visible()
+        expect(self.button(f"Remove the override of cart/{generated}")).to_have_count(0)
+
+        self.ctl("del", f"/services/cart/{generated}")
+        self.expect_text("1 override without an instance")
+        self.page.goto("/services")
+        expect(self.row(generated)).to_contain_text('{"weight":5}')
+        self.button(f"Remove the override of cart/{generated}").click()
+        expect(self.row(generated)).to_have_count(0)
+        self.assertEqual(self.ctl("get", "/service-overrides/cart/", "--prefix"), "")
 
 
 if __name__ == "__main__":

@@ -1,10 +1,11 @@
-"""Tags, other registries, unreadable records and the warnings of service drain."""
+"""Tags, other registries, unreadable records, overrides, duplicate IDs and the health log."""
 import json
 import signal
+import socket
 import unittest
 
-from cluster import eventually
 from ctl_harness import TIMEOUT, ClusterTest, read_until
+from ports import reserve_port
 from server import suspend
 
 KRATOS = json.dumps({"id": "a", "name": "shop", "version": "v1", "metadata": None, "endpoints": ["grpc://10.0.0.7:9000"]})
@@ -77,22 +78,66 @@ class Records(ClusterTest):
         own = {"v": 1, "address": "h", "port": 80, "Addr": "h:80"}
         self.ctl("put", "/service-overrides/other/a", "\ufeff{}\r\n")
         for value, cause in (("h:80", "another program"), (KRATOS, "another program"), (json.dumps(own), "another program"),
-                             (json.dumps(own | {"start": "gateway-1"}), "next heartbeat")):
+                             (json.dumps(own | {"start": "gateway-1"}), "was not updated")):
             self.ctl("put", "/services/other/a", value)
             for command in (["drain", "other", "a"], ["weight", "other", "a", 0]):
                 done = self.ctl.run("service", *command)
                 self.assertEqual(done.stdout, "OK\n")
                 self.assertIn(cause, done.stderr)
-        for command in (["undrain", "other", "a"], ["weight", "other", "a", 1], ["weight", "other", "a", "reset"]):
+        self.assertIn("may still use", self.ctl.run("service", "undrain", "other", "a").stderr)  # weight 0 remains
+        for command in (["weight", "other", "a", 1], ["weight", "other", "a", "reset"]):
             self.assertEqual(self.ctl.run("service", *command).stderr, "")
 
-    def test_drain_warns_until_the_registrant_has_removed_addr(self):
+    def test_a_drain_reaches_the_record_of_a_stalled_instance(self):
         process = self.register("stalled", "--id=a")
         suspend(process)
-        self.assertIn("may read /service-overrides/stalled/a", self.ctl.run("service", "drain", "stalled", "a").stderr)
+        for command, listed in (("drain", False), ("undrain", True)):
+            self.assertEqual(self.ctl.run("service", command, "stalled", "a").stderr, "")
+            self.assertEqual('"Addr"' in self.ctl("get", "/services/stalled/a"), listed)
         process.send_signal(signal.SIGCONT)
-        eventually(lambda: '"Addr"' not in self.ctl("get", "/services/stalled/a"), TIMEOUT, "Addr is removed")
-        self.assertEqual(self.ctl.run("service", "drain", "stalled", "a").stderr, "")
+
+    def test_the_override_of_a_generated_id_is_reported_listed_and_removed(self):
+        process = self.register("random")
+        generated = self.ctl.json("service", "show", "random")[0]["id"]
+        for command in (["drain", "random", generated], ["weight", "random", generated, 5]):
+            self.assertIn("once the instance restarts", self.ctl.run("service", *command).stderr)
+        self.assertEqual(self.ctl.run("service", "undrain", "random", generated).stderr, "")
+        entry = {"service": "random", "id": generated, "override": '{"weight":5}'}
+        self.assertEqual(self.ctl.json("service", "overrides", "random"), [entry | {"registered": True}])
+        process.terminate()
+        process.wait(TIMEOUT)
+        self.assertIn(entry | {"registered": False}, self.ctl.json("service", "overrides"))
+
+        self.ctl("put", "/service-overrides/random/\x1b[2J", "\x1b[invalid")
+        listing = self.ctl("service", "overrides", "random")
+        self.assertEqual((listing.count("missing"), listing.count("\x1b")), (2, 0))
+        for name in (generated, "\x1b[2J"):
+            self.assertEqual(self.ctl("service", "reset", "random", name), "OK\n")
+        self.assertEqual(self.ctl.json("service", "overrides", "random"), [])
+        self.assertIn("not registered", self.ctl.fails(1, "service", "reset", "random", generated))
+
+    def test_a_replaced_instance_returns_when_its_id_is_free(self):
+        first = self.register("twice", "--id=a", "--zone=first")
+        second = self.register("twice", "--id=a", "--zone=second")
+        read_until(first.stderr.fileno(), b"same ID")
+        second.terminate()
+        read_until(first.stderr.fileno(), b"twice: registered")
+        self.assertEqual([found["zone"] for found in self.ctl.json("service", "show", "twice")], ["first"])
+        first.terminate()
+        self.assertEqual(first.wait(TIMEOUT), 0)
+
+    def test_each_change_of_health_is_logged_once(self):
+        port = reserve_port()
+        process = self.ctl.start(self, "service", "register", "logged", "10.0.0.7:80", "--id=a",
+                                 f"--check=tcp://127.0.0.1:{port}", "--check-interval=50ms")
+        log = read_until(process.stderr.fileno(), b"logged: registered")
+        with socket.create_server(("127.0.0.1", port), backlog=1000):
+            log = read_until(process.stderr.fileno(), b"(change 2)", log)
+            process.terminate()
+            log += process.communicate(timeout=TIMEOUT)[1]
+        self.assertRegex("".join(line for line in log.decode().splitlines(True) if "conclavectl: logged: " not in line),
+                         r"^conclavectl: /services/logged/a: health is now critical \(change 1\): .+\n"
+                         r"conclavectl: /services/logged/a: health is now passing \(change 2\)\n$")
 
 
 if __name__ == "__main__":

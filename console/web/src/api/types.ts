@@ -105,7 +105,13 @@ export interface Unreadable {
 }
 
 export interface Overridden {
-  warning?: string; // a drain or weight 0 does not reach all callers
+  warning?: string; // the change does not reach all callers
+  restart_warning?: string; // the instance has a generated ID
+}
+
+export interface Orphaned {
+  count: number;
+  first: { service: string; id: string; value: string }[]; // at most 100, each with the start of its value
 }
 
 export interface Contender {
@@ -262,12 +268,22 @@ export interface GetRoutes {
     Done,
     { outage: { down: string[]; leaderless: string[]; stalled: string[]; unchecked: number } | null },
   ];
-  "/api/services": [Done, { services: Service[]; prefix: string; stray_keys: Unreadable }];
+  "/api/services": [
+    Done,
+    { services: Service[]; prefix: string; stray_keys: Unreadable; orphaned_overrides: Orphaned },
+  ];
   // `filter` is a case-insensitive substring of the ID, address, health, version, zone, tags or metadata.
   // Pages have 100 rows.
   "/api/service": [
     { name: string; filter?: string; offset?: number },
-    { summary: Service; matching: number; instances: Instance[]; prefix: string; unreadable: Unreadable },
+    {
+      summary: Service;
+      matching: number;
+      instances: Instance[];
+      prefix: string;
+      unreadable: Unreadable;
+      orphaned_overrides: Orphaned;
+    },
   ];
   // Without `prefix`, searches the console's --lock-prefix values. An empty prefix searches all keys. At most 200 locks.
   "/api/locks": [
@@ -309,6 +325,7 @@ export interface PostRoutes {
   "/api/login": [{ user: string; password: string }, Session];
   "/api/logout": [Done, Done];
   "/api/instance/drain": [{ service: string; id: string; draining: boolean }, Overridden];
+  "/api/instance/reset": [{ service: string; id: string }, Overridden];
   "/api/instance/weight": [{ service: string; id: string; weight: number | null }, Overridden]; // null: as registered
   "/api/lock/release": [{ key: EncodedKey; token: number }, Done];
   // `mod_revision` is that of the version that was edited, or 0 to create the key. An edit keeps the key's lease.

@@ -8,6 +8,7 @@ import { Loaded } from "../../ui/loaded";
 import { Pager, Table } from "../../ui/table";
 import { Tags, Text } from "../../ui/text";
 import { HealthCounts } from "./health";
+import { OrphanedOverrides } from "./orphaned";
 import { UnreadableRecords } from "./unreadable";
 import { Unregistered } from "./unregistered";
 
@@ -66,13 +67,14 @@ export function ServiceList() {
   return (
     <Page title="Services" description="Registered instances and their health" actions={search}>
       <Loaded from={polled} ifDenied="To open a service that you may read, enter its name above.">
-        {({ services, prefix, stray_keys }) => (
+        {({ services, prefix, stray_keys, orphaned_overrides }) => (
           <>
             {services.length === 0 ? (
               <Unregistered title="No services are registered" service="web" prefix={prefix} />
             ) : (
               <Services services={services} filter={filter} offset={query.number("offset")} />
             )}
+            <OrphanedOverrides overrides={orphaned_overrides} />
             <UnreadableRecords records={stray_keys} />
           </>
         )}

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { write } from "../../api/client";
-import type { Instance } from "../../api/types";
+import type { Instance, Overridden } from "../../api/types";
 import { useAction } from "../../api/use_action";
 import { usePoll } from "../../api/use_poll";
 import { links, navigate, rooted, useQuery } from "../../state/location";
@@ -15,6 +15,7 @@ import { type Column, Pager, Table } from "../../ui/table";
 import { Ago, Optional, pairs, Tags, Text } from "../../ui/text";
 import { toast } from "../../ui/toast";
 import { HealthCounts, InstanceHealth } from "./health";
+import { OrphanedOverrides } from "./orphaned";
 import { UnreadableRecords } from "./unreadable";
 import { Unregistered } from "./unregistered";
 import { WeightDialog } from "./weight_dialog";
@@ -51,12 +52,11 @@ export function ServicePage() {
   const writable = useWritable();
   const action = useAction();
   const [weighing, setWeighing] = useState<Instance>();
-  const [warning, setWarning] = useState<string>();
+  const [{ warning, restart_warning }, setResult] = useState<Overridden>({});
 
   const setDraining = (id: string, draining: boolean) =>
     action.run(async () => {
-      const result = await write("/api/instance/drain", { service: name, id, draining });
-      setWarning(result.warning);
+      setResult(await write("/api/instance/drain", { service: name, id, draining }));
       toast(`${draining ? "Drained" : "Undrained"} ${id}`);
     });
   const buttons = (instance: Instance) => {
@@ -106,8 +106,13 @@ export function ServicePage() {
           </p>
         </Notice>
       )}
+      {restart_warning && (
+        <Notice tone="warning" title="The change ends when the instance restarts">
+          <p>{sentence(restart_warning)}</p>
+        </Notice>
+      )}
       <Loaded from={polled}>
-        {({ instances, matching, prefix, unreadable }) => (
+        {({ instances, matching, prefix, unreadable, orphaned_overrides }) => (
           <>
             {instances.length > 0 ? (
               <Card>
@@ -126,12 +131,13 @@ export function ServicePage() {
               <Unregistered title="This service has no instances" service={name} prefix={prefix} />
             )}
             <Pager offset={offset} size={PAGE_SIZE} total={matching} href={(to) => links.service(name, filter, to)} />
+            <OrphanedOverrides overrides={orphaned_overrides} />
             <UnreadableRecords records={unreadable} />
           </>
         )}
       </Loaded>
       {weighing && (
-        <WeightDialog service={name} instance={weighing} onSaved={setWarning} onClose={() => setWeighing(undefined)} />
+        <WeightDialog service={name} instance={weighing} onSaved={setResult} onClose={() => setWeighing(undefined)} />
       )}
     </Page>
   );

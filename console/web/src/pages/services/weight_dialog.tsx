@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { write } from "../../api/client";
-import type { Instance } from "../../api/types";
+import type { Instance, Overridden } from "../../api/types";
 import { visible } from "../../text/visible";
 import { Checkbox, Field } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
@@ -14,7 +14,7 @@ export function WeightDialog({
 }: {
   service: string;
   instance: Instance;
-  onSaved: (warning: string | undefined) => void;
+  onSaved: (result: Overridden) => void;
   onClose: () => void;
 }) {
   const [weight, setWeight] = useState(String(instance.weight));
@@ -25,7 +25,7 @@ export function WeightDialog({
       id: instance.id,
       weight: reset ? null : Number(weight),
     });
-    onSaved(result.warning);
+    onSaved(result);
     toast(`${reset ? "Reset" : "Set"} the weight of ${instance.id}`);
   };
   return (
