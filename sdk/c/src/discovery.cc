@@ -39,6 +39,8 @@ struct InstanceView {
     for (const std::string& tag : of.tags) tags.push_back(borrow(std::string_view(tag)));
     view.tags = tags.data();
     view.tags_count = tags.size();
+    view.health_unknown = of.health_unknown;
+    view.standby = of.standby;
   }
   InstanceView(const InstanceView&) = delete;
   InstanceView& operator=(const InstanceView&) = delete;

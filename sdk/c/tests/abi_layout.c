@@ -56,6 +56,8 @@ LIES_AT(conclave_config_options, allow_empty, 136);
 LIES_AT(conclave_service_options, check_timeout_ms, 192);
 LIES_AT(conclave_config_options, inherits, 144);
 LIES_AT(conclave_config_options, identity_file, 160);
+// The same for release 0.6.
+LIES_AT(conclave_instance, health_unknown, 176);
 #endif
 
 // Nothing to do at run time: that this file compiles is the check.

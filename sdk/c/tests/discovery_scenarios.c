@@ -5,6 +5,26 @@ static void report_weight(const conclave_instances* now, void* user) {
   told_say(user, conclave_instances_size(now) == 1 ? conclave_instances_at(now, 0)->weight : -1);
 }
 
+// Adds an instance of unknown health to "mail", which has a usable one.
+static void check_standby(conclave_client* client) {
+  conclave_error error;
+  OK(conclave_put(client, CONCLAVE_STR("/services/mail/b"),
+                  CONCLAVE_STR("{\"v\":1,\"address\":\"h\",\"port\":25,\"health_unknown\":true}"), NULL, NULL, &error));
+  conclave_discovery* mail = NULL;
+  conclave_discovery_options options = CONCLAVE_DISCOVERY_OPTIONS_INIT;
+  options.service = CONCLAVE_STR("mail");
+  OK(conclave_discovery_open(client, &options, &mail, &error));
+  OK(conclave_discovery_wait_ready(mail, LIMIT_MS, &error));
+  conclave_instances* list = conclave_discovery_snapshot(mail);
+  CHECK(conclave_instances_size(list) == 2);
+  const conclave_instance* known = conclave_instances_at(list, 0);
+  const conclave_instance* unknown = conclave_instances_at(list, 1);
+  CHECK(known->usable && !known->health_unknown && !known->standby);
+  CHECK(!unknown->usable && unknown->health_unknown && unknown->standby && !unknown->expiry_protected);
+  conclave_instances_free(list);
+  conclave_discovery_free(mail);
+}
+
 void filter_update_and_list(const char* endpoint) {
   conclave_error error;
   conclave_client* client = client_of(endpoint);
@@ -64,6 +84,7 @@ void filter_update_and_list(const char* endpoint) {
   OK(conclave_registration_set_metadata(self, NULL, 0, LIMIT_MS, &error));
   told_wait(weight, -1);
   conclave_discovery_free(discovery);
+  check_standby(client);
   conclave_registration_free(self);
   conclave_client_free(client);
   told_free(weight);

@@ -61,3 +61,17 @@ def test_instances_are_hashable(orders, other):
     with orders.pick() as instance:
         assert len({instance, *orders.instances, *other.discover("orders").instances}) == 2
         assert (instance.tags, instance.metadata) == (["blue"], {"rack": "7"})
+
+
+def test_an_instance_of_unknown_health_is_the_last_resort(client):
+    def states(view):
+        return [(i.usable, i.health_unknown, i.standby) for i in view.instances]
+
+    client.put("/services/orders/a", '{"v": 1, "address": "127.0.0.1", "port": 1, "health_unknown": true}')
+    assert states(client.discover("orders")) == [(True, True, False)]
+    client.register("orders", "127.0.0.1", 8080, id="b")
+    orders = client.discover("orders")
+    assert states(orders) == [(False, True, True), (True, False, False)]
+    assert in_rotation(orders) == {"b"}
+    with orders.pick(exclude=["b"]) as instance:
+        assert instance.id == "a"

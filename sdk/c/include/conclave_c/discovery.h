@@ -23,12 +23,14 @@ typedef struct conclave_instance {
   int32_t weight;
   conclave_health health;
   int32_t draining;
-  int32_t usable;            // not critical, not draining, weight above 0
+  int32_t usable;            // not critical, not draining, weight above 0, and not on standby
   int32_t expiry_protected;  // it has expired, in an outage or with many others, and stays in the list for a while
   conclave_str reason;       // of its health
   int64_t started_ms;        // since 1970
   const conclave_str* tags;
   size_t tags_count;
+  int32_t health_unknown;  // it is expiry_protected, or no gateway runs its check
+  int32_t standby;  // it is not usable only because its health is unknown, while another one is known to be usable
 } conclave_instance;
 
 typedef int32_t conclave_view_source;
@@ -108,8 +110,7 @@ typedef struct conclave_pick_result conclave_pick_result;
 CONCLAVE_API conclave_code conclave_pick(const conclave_discovery* discovery, const conclave_pick_options* options,
                                          conclave_pick_result** pick, conclave_error* error);
 CONCLAVE_API const conclave_instance* conclave_pick_instance(const conclave_pick_result* pick);
-// The call did not work. Three in a row keep the instance out for 10 s, never more than half of the list at once,
-// apart from instances that expiry protection keeps.
+// The call did not work. Three in a row keep the instance out for 10 s, never more than half of the list at once.
 CONCLAVE_API void conclave_pick_failed(conclave_pick_result* pick);
 CONCLAVE_API void conclave_pick_free(conclave_pick_result* pick);  // a success, unless it failed
 

@@ -40,18 +40,20 @@ class Instance:
     health: Health
     health_reason: str
     draining: bool
-    usable: bool  #: not critical, not draining, and with a weight above 0
+    usable: bool  #: not critical, not draining, with a weight above 0, and not on standby
+    health_unknown: bool = False  #: it has expired but stays listed for a while, or no gateway runs its check
+    standby: bool = False  #: not usable only because its health is unknown, while another instance is known to be usable
 
 
 def _instance(c: Pointer) -> Instance:
     metadata = {to_str(c.metadata[i].key): to_str(c.metadata[i].value) for i in range(c.metadata_count)}
     return Instance(to_str(c.id), to_str(c.address), c.port, to_str(c.host_port), to_str(c.version), to_str(c.zone),
                     c.weight, metadata, [to_str(c.tags[i]) for i in range(c.tags_count)], Health(c.health),
-                    to_str(c.reason), bool(c.draining), bool(c.usable))
+                    to_str(c.reason), bool(c.draining), bool(c.usable), bool(c.health_unknown), bool(c.standby))
 
 
 class Pick:
-    """One call to an instance. Three failed calls in a row keep it out for 10 s, for at most half of the unexpired instances.
+    """One call to an instance. Three failed calls in a row keep it out for 10 s, for at most half of the instances.
 
     An exception or a cancellation in the `with` block counts as a failure, unless the block has stated the outcome.
     """
