@@ -20,8 +20,9 @@ class ReleasedDiscovery(ClusterTest):
         reader = Ctl(program=str(work / "reader"))
         for line in (GOLDEN / "records.txt").read_text().splitlines():
             self.ctl("put", *line.split(" ", 1))
+        self.ctl("put", "/services/pay/u", (GOLDEN.with_name("services-1-optional") / "unknown.json").read_text())
         (member,) = self.members
-        self.assertEqual(reader(url(member), ""), EXPECTED)
+        self.assertEqual(reader(url(member), ""), EXPECTED + "u 10.0.0.9:8080 100 usable\n")
         member.kill()
         self.assertEqual(reader(url(member), shutil.copy(GOLDEN / "cache.json", work)), EXPECTED)
 

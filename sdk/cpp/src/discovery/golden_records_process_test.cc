@@ -31,6 +31,9 @@ TEST(GoldenRecords, AreReadAndWrittenUnchanged) {
     EXPECT_EQ(encode_service_record(decode_service_record(key, value).or_throw()).or_throw(), value);
     (void)client.put(key, value).or_throw();
   }
+  const std::string unknown = content_of(testing::source_path("tests/golden/services-1-optional/unknown.json"));
+  EXPECT_EQ(encode_service_record(decode_service_record("/services/pay/u", unknown).or_throw()).or_throw() + '\n',
+            unknown);
   const std::string cache = ::testing::TempDir() + "conclave-" + internal::random_hex(16);
   DiscoveryOptions options{.service = "pay", .cache_file = cache, .filter = {.tags = {"bLUE"}}};
   const auto writer = Discovery::open(client, options).or_throw();
