@@ -52,7 +52,9 @@ struct Gateway::Parts {
         keys(open_key_views(options)),
         prober(client, services, {hosts.name_of("127.0.0.1"), check_networks(options)}, options.check_ca_file,
                options.log),
-        port_review(start_port_review(client, services, callers, options.log)),
+        port_review(start_port_review(
+            client, services, [this] { return callers.authentication() != Callers::Authentication::kDisabled; },
+            options.log)),
         backend{client, services, keys, callers, hosts, prober, options.log, options.datacenter, options.version},
         monitor(start_monitor(backend, keys, options.anonymous_dns, options.log)),
         dns(dns_options(options)),

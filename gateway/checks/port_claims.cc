@@ -109,14 +109,16 @@ std::vector<PortChange> find_port_changes(const Catalog& catalog, bool users) {
   return changes;
 }
 
-std::jthread start_port_review(conclave::Client client, const ServiceView& services, const Callers& callers, Log log) {
-  return std::jthread([client = std::move(client), &services, &callers, log = std::move(log)](std::stop_token stop) {
+std::jthread start_port_review(conclave::Client client, const ServiceView& services, std::function<bool()> users,
+                               Log log) {
+  return std::jthread([client = std::move(client), &services, users = std::move(users),
+                       log = std::move(log)](const std::stop_token& stop) {
     std::weak_ptr<const Catalog> reviewed;
     for (std::chrono::nanoseconds pause{}; pause_for(pause + std::chrono::milliseconds(200), stop);) {
       const auto start = std::chrono::steady_clock::now();
       const auto catalog = services.catalog();
       if (!catalog || catalog == reviewed.lock() || catalog->definitions()->services.empty()) continue;
-      const auto changes = find_port_changes(*catalog, callers.authentication() != Callers::Authentication::kDisabled);
+      const auto changes = find_port_changes(*catalog, users());
       pause = 4 * (std::chrono::steady_clock::now() - start);  // at most a fifth of a core
       reviewed = catalog;
       for (const PortChange& change : changes) {

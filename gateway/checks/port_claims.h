@@ -1,12 +1,10 @@
 // An address and port belong to their newest registration.
 #pragma once
 
-#include <cstdint>
-#include <string>
+#include <functional>
 #include <thread>
 #include <vector>
 
-#include "gateway/access/callers.h"
 #include "gateway/view/views.h"
 
 namespace gateway {
@@ -21,6 +19,7 @@ struct PortChange {
 std::vector<PortChange> find_port_changes(const Catalog& catalog, bool users);
 
 // Returns a thread that stores those changes. Every gateway runs one, and the first write wins.
-std::jthread start_port_review(conclave::Client client, const ServiceView& services, const Callers& callers, Log log);
+std::jthread start_port_review(conclave::Client client, const ServiceView& services, std::function<bool()> users,
+                               Log log);
 
 }  // namespace gateway
