@@ -1,8 +1,8 @@
 find_package(spdlog REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
-list(FILTER sources EXCLUDE REGEX "(_test|_fuzz|/test_main|/log_queue|/thread)\\.cc$")
-# A library of its own, so that conclavectl can link it without spdlog.
-conclave_library(log_queue SOURCES log_queue.cc thread.cc)
+list(FILTER sources EXCLUDE REGEX "(_test|_fuzz|/test_main|/log_queue|/thread|/worker_pool)\\.cc$")
+# A library of its own, so that conclavectl can link these without spdlog.
+conclave_library(log_queue SOURCES log_queue.cc thread.cc worker_pool.cc)
 conclave_library(base SOURCES ${sources} DEPS log_queue LIBS spdlog::spdlog)
 
 find_package(GTest REQUIRED)

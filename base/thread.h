@@ -15,8 +15,6 @@
 #endif
 #define CAPABILITY(x) CONCLAVE_THREAD_ATTRIBUTE(capability(x))
 #define SCOPED_CAPABILITY CONCLAVE_THREAD_ATTRIBUTE(scoped_lockable)
-#define GUARDED_BY(x) CONCLAVE_THREAD_ATTRIBUTE(guarded_by(x))
-#define PT_GUARDED_BY(x) CONCLAVE_THREAD_ATTRIBUTE(pt_guarded_by(x))
 #define REQUIRES(...) CONCLAVE_THREAD_ATTRIBUTE(requires_capability(__VA_ARGS__))
 #define REQUIRES_SHARED(...) CONCLAVE_THREAD_ATTRIBUTE(requires_shared_capability(__VA_ARGS__))
 #define ACQUIRE(...) CONCLAVE_THREAD_ATTRIBUTE(acquire_capability(__VA_ARGS__))
@@ -24,7 +22,11 @@
 #define RELEASE(...) CONCLAVE_THREAD_ATTRIBUTE(release_capability(__VA_ARGS__))
 #define RELEASE_SHARED(...) CONCLAVE_THREAD_ATTRIBUTE(release_shared_capability(__VA_ARGS__))
 #define EXCLUDES(...) CONCLAVE_THREAD_ATTRIBUTE(locks_excluded(__VA_ARGS__))
+#ifndef GUARDED_BY  // Abseil may have defined these, with the same meaning
+#define GUARDED_BY(x) CONCLAVE_THREAD_ATTRIBUTE(guarded_by(x))
+#define PT_GUARDED_BY(x) CONCLAVE_THREAD_ATTRIBUTE(pt_guarded_by(x))
 #define NO_THREAD_SAFETY_ANALYSIS CONCLAVE_THREAD_ATTRIBUTE(no_thread_safety_analysis)
+#endif
 
 class CAPABILITY("mutex") Mutex {
  public:

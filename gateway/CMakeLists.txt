@@ -1,4 +1,4 @@
-# The discovery gateway that `conclavectl gateway` starts. It uses only the SDK's public headers and the log queue.
+# The discovery gateway that `conclavectl gateway` starts. It uses only the SDK's public headers, the log queue and the worker pool.
 find_package(nlohmann_json 3.10 REQUIRED)
 
 conclave_library(gateway_catalog SOURCES view/catalog.cc DEPS probe sdk LIBS absl::flat_hash_map absl::strings)

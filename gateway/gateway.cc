@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "gateway/checks/port_claims.h"
 #include "gateway/dns/dns_server.h"
 #include "gateway/http/dispatcher.h"
 #include "gateway/monitor.h"
@@ -50,11 +49,9 @@ struct Gateway::Parts {
                  [this] { waiters.notify(); }),
         callers(client, options.client, options.anonymous_http ? services.source().prefix() : ""),
         keys(open_key_views(options)),
-        prober(client, services, {hosts.name_of("127.0.0.1"), check_networks(options)}, options.check_ca_file,
-               options.log),
-        port_review(start_port_review(
-            client, services, [this] { return callers.authentication() != Callers::Authentication::kDisabled; },
-            options.log)),
+        prober(
+            client, services, {hosts.name_of("127.0.0.1"), check_networks(options)}, options.check_ca_file,
+            [this] { return callers.authentication() != Callers::Authentication::kDisabled; }, options.log),
         backend{client, services, keys, callers, hosts, prober, options.log, options.datacenter, options.version},
         monitor(start_monitor(backend, keys, options.anonymous_dns, options.log)),
         dns(dns_options(options)),
@@ -109,7 +106,6 @@ struct Gateway::Parts {
   Callers callers;
   std::deque<KeyView> keys;
   Prober prober;
-  std::jthread port_review;
   const Backend backend;
   std::jthread monitor;
   DnsServer dns;

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/log_queue.h"
-#include "gateway/support/pause.h"
+#include "base/pause.h"
 
 namespace gateway {
 namespace {
@@ -150,7 +150,7 @@ std::jthread start_monitor(const Backend& backend, std::deque<KeyView>& keys, bo
     bool loaded = false;
     std::uint64_t losses = 0;
     // The first rounds are short, so that the gateway is soon ready.
-    for (std::chrono::milliseconds pause(20); pause_for(pause, stop);
+    for (std::chrono::milliseconds pause(20); wait_unless_stopped(pause, stop);
          pause = std::min(pause * 2, std::chrono::milliseconds(1000))) {
       const conclave::Status reached = backend.callers.refresh({.timeout = std::chrono::seconds(3), .stop = stop});
       for (KeyView& view : keys) view.refresh();

@@ -34,8 +34,6 @@ struct Outcome {
   std::vector<std::string> addresses = {};  // the allowed ones that the lookup of a host name found
   bool lookup_failed = false;
   bool remote = false;  // a connection to another host was opened
-
-  bool accepted() const { return contact == Contact::kAccepted || contact == Contact::kResponse; }
 };
 
 class Runner {

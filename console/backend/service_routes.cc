@@ -17,17 +17,12 @@ constexpr std::size_t kInstancesPerPage = 100;
 constexpr std::size_t kDistinctNamesMax = 20;
 constexpr std::size_t kOverrideBytesShown = 200;
 
-const char* health_text(conclave::HealthLevel level) {
-  if (level == conclave::HealthLevel::kPassing) return "passing";
-  return level == conclave::HealthLevel::kWarning ? "warning" : "critical";
-}
-
 Json service_summary(const conclave::ServiceInstances& service) {
   std::map<std::string, int> counts;
   std::set<std::string> versions;
   std::set<std::string> zones;
   for (const conclave::Instance& instance : service.instances) {
-    ++counts[health_text(instance.health.level)];
+    ++counts[std::string(to_string(instance.health.level))];
     if (instance.draining) ++counts["draining"];
     if (!instance.version.empty() && versions.size() < kDistinctNamesMax) versions.insert(instance.version);
     if (!instance.zone.empty() && zones.size() < kDistinctNamesMax) zones.insert(instance.zone);
@@ -44,7 +39,7 @@ Json service_summary(const conclave::ServiceInstances& service) {
 Json instance_details(const conclave::Instance& instance) {
   return {{"id", instance.id},
           {"address", instance.host_port()},
-          {"health", health_text(instance.health.level)},
+          {"health", to_string(instance.health.level)},
           {"reason", instance.health.reason},
           {"draining", instance.draining},
           {"weight", instance.weight},
@@ -57,7 +52,7 @@ Json instance_details(const conclave::Instance& instance) {
 
 std::string searchable_text(const conclave::Instance& instance) {
   return absl::AsciiStrToLower(absl::StrCat(
-      instance.id, "\n", instance.host_port(), "\n", health_text(instance.health.level),
+      instance.id, "\n", instance.host_port(), "\n", std::string(to_string(instance.health.level)),
       instance.draining ? "\ndraining\n" : "\n", instance.version, "\n", instance.zone, "\n",
       absl::StrJoin(instance.metadata, "\n", absl::PairFormatter("=")), "\n", absl::StrJoin(instance.tags, "\n")));
 }

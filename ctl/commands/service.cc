@@ -31,6 +31,8 @@ void select_instances(conclave::ServiceInstances& service, const conclave::Insta
   warn_of_unreadable(service.name, service.unreadable);
   name_unreadable(service.unreadable_records);
   std::erase_if(service.instances, [&](const conclave::Instance& instance) { return !filter.matches(instance); });
+  if (std::ranges::any_of(service.instances, &conclave::Instance::usable)) return;
+  for (conclave::Instance& instance : service.instances) instance.standby = false;  // as for a pick with this filter
 }
 
 // Only rows with tags have a cell for them. Without any, the columns stay as scripts expect them.
@@ -56,15 +58,10 @@ conclave::Discovery open_service(Context& context, const Arguments& arguments, W
   return discovery;
 }
 
-std::string health_name(const conclave::Instance& instance) {
-  if (instance.health.level == conclave::HealthLevel::kPassing) return "passing";
-  return instance.health.level == conclave::HealthLevel::kWarning ? "warning" : "critical";
-}
-
 Json instance_json(const conclave::Instance& instance) {
   return {{"id", instance.id},
           {"address", instance.host_port()},
-          {"health", health_name(instance)},
+          {"health", to_string(instance.health.level)},
           {"reason", instance.health.reason},
           {"draining", instance.draining},
           {"weight", instance.weight},
@@ -78,15 +75,17 @@ Json instance_json(const conclave::Instance& instance) {
 std::vector<std::string> instance_row(const conclave::Instance& instance) {
   std::vector<std::string> metadata;
   for (const auto& [key, value] : instance.metadata) metadata.emplace_back(key).append("=").append(value);
-  std::vector<std::string> row = {
-      instance.id,
-      instance.host_port(),
-      health_name(instance) + (instance.health.reason.empty() ? "" : ": " + instance.health.reason),
-      instance.draining ? "draining" : "active",
-      std::to_string(instance.weight),
-      instance.version,
-      instance.zone,
-      join(metadata, " ")};
+  std::vector<std::string> row = {instance.id,
+                                  instance.host_port(),
+                                  std::string(to_string(instance.health.level)) +
+                                      (instance.health.reason.empty() ? "" : ": " + instance.health.reason),
+                                  instance.draining  ? "draining"
+                                  : instance.standby ? "standby"
+                                                     : "active",
+                                  std::to_string(instance.weight),
+                                  instance.version,
+                                  instance.zone,
+                                  join(metadata, " ")};
   if (!instance.tags.empty()) row.push_back(join(instance.tags, " "));
   return row;
 }

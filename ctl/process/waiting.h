@@ -4,11 +4,11 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
-#include <future>
 #include <initializer_list>
 #include <stop_token>
 #include <utility>
 
+#include "base/pause.h"
 #include "conclave/call.h"
 
 namespace ctl {
@@ -39,14 +39,6 @@ class Wakeup {
 inline void wait_for_any(std::initializer_list<std::stop_token> tokens) {
   const conclave::AnyStop any(tokens);
   Wakeup(any.token()).wait();
-}
-
-// Returns false as soon as the token fires, or true after `duration`.
-inline bool wait_unless_stopped(std::chrono::milliseconds duration, const std::stop_token& stop) {
-  std::promise<void> stopped;
-  const std::future<void> signal = stopped.get_future();
-  const std::stop_callback on_stop(stop, [&] { stopped.set_value(); });
-  return signal.wait_for(duration) == std::future_status::timeout;
 }
 
 }  // namespace ctl

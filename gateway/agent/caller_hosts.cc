@@ -6,22 +6,18 @@
 #include <stdexcept>
 #include <utility>
 
+#include "base/pause.h"
 #include "conclave/cluster_admin.h"
 #include "conclave/service_record.h"
-#include "gateway/support/pause.h"
+#include "probe/networks.h"
 
 namespace gateway {
-namespace {
-
-bool is_loopback_address(const std::string& address) { return address.starts_with("127.") || address == "::1"; }
-
-}  // namespace
 
 CallerHosts::CallerHosts(std::string advertised, conclave::Client client, std::vector<std::string> endpoints)
     : advertised_(std::move(advertised)), client_(std::move(client)), endpoints_(std::move(endpoints)) {
   if (advertised_.empty()) {
     first_search_ = std::jthread([this](const std::stop_token& stop) {
-      while (!find_route(stop) && pause_for(std::chrono::seconds(5), stop)) continue;
+      while (!find_route(stop) && wait_unless_stopped(std::chrono::seconds(5), stop)) continue;
     });
   } else if (!conclave::encode_service_record({.id = "a", .service = "a", .address = advertised_, .port = 1})) {
     throw std::invalid_argument("--advertise-address must be a host name or an IP address, without a port");
@@ -44,18 +40,18 @@ conclave::Status CallerHosts::find_route(const std::stop_token& stop) const {
 }
 
 std::string CallerHosts::address_of(const std::string& peer) const {
-  if (!is_loopback_address(peer)) return peer;
+  if (!probe::is_local_host(peer)) return peer;
   const std::string own = advertised_.empty() ? route_.source_address() : advertised_;
   return own.empty() ? peer : own;
 }
 
 std::string CallerHosts::find_address_of(const std::string& peer) const {
-  if (is_loopback_address(peer) && advertised_.empty()) find_route({}).or_throw();
+  if (probe::is_local_host(peer) && advertised_.empty()) find_route({}).or_throw();
   return address_of(peer);
 }
 
 std::string CallerHosts::name_of(const std::string& peer) const {
-  if (!is_loopback_address(peer) || !advertised_.empty()) return address_of(peer);
+  if (!probe::is_local_host(peer) || !advertised_.empty()) return address_of(peer);
   utsname system{};
   ::uname(&system);
   return peer + "@" + absl::CHexEscape(system.nodename);

@@ -7,8 +7,6 @@
 #include <utility>
 
 #include "gateway/agent/record_store.h"
-#include "gateway/checks/results.h"
-#include "gateway/support/pause.h"
 
 namespace gateway {
 namespace {
@@ -65,15 +63,6 @@ PortUse judge(const Claim& own, std::span<const Claim> newest, bool users) {
   return use;
 }
 
-void store_change(const conclave::Client& client, const PortChange& change, const Log& log) {
-  const auto edit = [&](StoredDefinition& stored) {
-    if (stored.revision != change.definition->revision) return Effect{};
-    stored.port = change.use;
-    return Effect{Effect::Kind::kChanged, stored.port.is_taken() ? "is critical: " + stored.port.health().reason : ""};
-  };
-  store_edit(client, "", *change.definition, edit, log);
-}
-
 }  // namespace
 
 std::vector<PortChange> find_port_changes(const Catalog& catalog, bool users) {
@@ -107,34 +96,6 @@ std::vector<PortChange> find_port_changes(const Catalog& catalog, bool users) {
     }
   }
   return changes;
-}
-
-std::jthread start_port_review(conclave::Client client, const ServiceView& services, std::function<bool()> users,
-                               Log log) {
-  return std::jthread([client = std::move(client), &services, users = std::move(users),
-                       log = std::move(log)](const std::stop_token& stop) {
-    std::weak_ptr<const Catalog> reviewed;
-    for (std::chrono::nanoseconds pause{}; pause_for(pause + std::chrono::milliseconds(200), stop);) {
-      const auto start = std::chrono::steady_clock::now();
-      const auto catalog = services.catalog();
-      if (!catalog || catalog == reviewed.lock() || catalog->definitions()->services.empty()) continue;
-      const auto changes = find_port_changes(*catalog, users());
-      pause = 4 * (std::chrono::steady_clock::now() - start);  // at most a fifth of a core
-      reviewed = catalog;
-      for (const PortChange& change : changes) {
-        try {
-          if (!stop.stop_requested()) store_change(client, change, log);
-        } catch (const conclave::Exception& failure) {
-          reviewed.reset();
-          if (failure.error().code == Code::kAborted || failure.error().code == Code::kDataLoss) continue;
-          log("cannot update an instance at the shared address " + excerpt(change.definition->instance.host_port()) +
-              ": " + failure.error().message);
-          pause = std::chrono::seconds(failure.error().code == Code::kPermissionDenied ? 60 : 2);
-          break;
-        }
-      }
-    }
-  });
 }
 
 }  // namespace gateway

@@ -1,11 +1,9 @@
 // An address and port belong to their newest registration.
 #pragma once
 
-#include <functional>
-#include <thread>
 #include <vector>
 
-#include "gateway/view/views.h"
+#include "gateway/view/catalog.h"
 
 namespace gateway {
 
@@ -17,9 +15,5 @@ struct PortChange {
 
 // A pure function. With `users`, a registration affects only the instances of its own user.
 std::vector<PortChange> find_port_changes(const Catalog& catalog, bool users);
-
-// Returns a thread that stores those changes. Every gateway runs one, and the first write wins.
-std::jthread start_port_review(conclave::Client client, const ServiceView& services, std::function<bool()> users,
-                               Log log);
 
 }  // namespace gateway

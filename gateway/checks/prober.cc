@@ -4,8 +4,9 @@
 
 #include <utility>
 
+#include "base/pause.h"
+#include "gateway/checks/port_claims.h"
 #include "gateway/definition/format.h"
-#include "gateway/support/pause.h"
 #include "serve/mutex_lock.h"
 
 namespace gateway {
@@ -17,18 +18,17 @@ constexpr std::chrono::seconds kResultAgeMax{10};
 constexpr std::chrono::seconds kOverdueAfter{30};
 
 // A check that was replaced or removed meanwhile stays as it is.
-Edit edit_check(const ActiveCheck& check, std::function<Effect(ActiveCheck&)> change) {
-  return [id = check.id, target = check.target, change = std::move(change)](StoredDefinition& stored) {
+Edit edit_check(const ActiveCheck& check, const ProbeResult& result) {
+  return [id = check.id, target = check.target, result,
+          now_ms = absl::ToUnixMillis(absl::Now())](StoredDefinition& stored) {
     const auto own = std::ranges::find(stored.checks.active, id, &ActiveCheck::id);
     if (own == stored.checks.active.end() || own->target != target) return Effect{};
     const std::vector<std::string> addresses = own->addresses;
-    Effect effect = change(*own);
+    Effect effect = apply_result(*own, result, now_ms);
     if (own->addresses != addresses && !own->addresses.empty()) stored.port.release();  // its host name has moved
     return effect;
   };
 }
-
-bool has_effect(const Edit& edit, StoredDefinition copy) { return edit(copy).kind != Effect::Kind::kNone; }
 
 }  // namespace
 
@@ -37,12 +37,13 @@ bool Prober::Job::overdue(TimePoint now) const {
 }
 
 Prober::Prober(conclave::Client client, const ServiceView& services, ProberSite site, const std::string& ca_file,
-               Log log)
+               std::function<bool()> has_users, Log log)
     : client_(std::move(client)),
       services_(services),
       site_(std::move(site)),
+      has_users_(std::move(has_users)),
       log_(std::move(log)),
-      writes_(site_.networks.empty() ? 1 : 8),
+      writes_("check-results", site_.networks.empty() ? 1 : 8, SIZE_MAX),
       runner_(site_.networks, nullptr, ca_file),
       thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
@@ -76,7 +77,7 @@ void Prober::run(const std::stop_token& stop) {
   std::unique_ptr<Roster> roster;
   std::shared_ptr<const DefinitionTable> assigned;
   TimePoint next_join;
-  while (pause_for(kScheduleTick, stop)) {
+  while (wait_unless_stopped(kScheduleTick, stop)) {
     const auto catalog = services_.catalog();
     if (!catalog || (!roster && site_.networks.empty() && catalog->definitions()->services.empty())) continue;
     try {
@@ -86,6 +87,7 @@ void Prober::run(const std::stop_token& stop) {
       if (std::exchange(assigned, catalog->definitions()) != catalog->definitions() || roster_changed)
         assign(*assigned, *roster, roster_changed);
       start_due(roster->own_key());
+      review(catalog, roster->own_key());
       if (std::chrono::steady_clock::now() < next_join) continue;
       next_join = std::chrono::steady_clock::now() + kRetryDelay;
       roster->join(stop);
@@ -138,7 +140,6 @@ void Prober::start_due(const std::string& own_key) {
     const bool own = !own_key.empty() && job->prober == own_key;
     if (own) probed.push_back(job->definition.get());
     if (job->prober.empty() || (own && job->overdue(now))) unprobed.push_back(job->definition.get());
-    if ((job->prober.empty() || own) && job->overdue(now) && now >= job->next_mark) mark_unprobed(job);
     if (own && !job->busy && job->due <= now) due.push_back(job);
   }
   probed_ = static_cast<std::size_t>(std::unique(probed.begin(), probed.end()) - probed.begin());
@@ -173,18 +174,15 @@ void Prober::conclude(const SharedJob& job, const probe::Outcome& outcome, TimeP
     job->due = std::min(job->due, now + kRetryDelay);
     return report(excerpt(job->definition->instance.id) + ": " + outcome.health.reason);
   }
-  const ProbeResult result = job->series.add(check, outcome, connectivity_, now);
-  const Edit edit = edit_check(check, [result, now_ms = absl::ToUnixMillis(absl::Now())](ActiveCheck& stored) {
-    return apply_result(stored, result, now_ms);
-  });
+  const Edit edit = edit_check(check, job->series.add(check, outcome, connectivity_, now));
   const bool lacks_record =
       !job->definition->checks.ttl && services_.catalog()->find_instance(job->definition->instance) == nullptr;
-  if (!lacks_record && !has_effect(edit, *job->definition)) {
+  if (StoredDefinition copy = *job->definition; !lacks_record && edit(copy).kind == Effect::Kind::kNone) {
     job->concluded = now;
     return;
   }
   job->busy = true;
-  writes_.post([this, job, own_key = job->prober, definition = job->definition, edit, now] {
+  writes_.submit([this, job, own_key = job->prober, definition = job->definition, edit, now] {
     const bool stored = store(own_key, *definition, edit, now + kResultAgeMax);
     const serve::MutexLock relock(mutex_);
     job->busy = false;
@@ -193,21 +191,44 @@ void Prober::conclude(const SharedJob& job, const probe::Outcome& outcome, TimeP
   });
 }
 
-// Heartbeats show whether an instance with a TTL check runs.
-void Prober::mark_unprobed(const SharedJob& job) {
-  const ActiveCheck& check = *job->check;
-  if (check.unprobed || check.health.level == conclave::HealthLevel::kCritical || job->definition->checks.ttl) return;
-  job->next_mark = TimePoint::max();
-  writes_.post([this, job, seen = job->definition, index = &check - job->definition->checks.active.data()] {
-    const auto edit = [&](StoredDefinition& stored) {
-      if (stored.revision != seen->revision) return Effect{};  // a prober may be back
+void Prober::review(const std::shared_ptr<const Catalog>& catalog, const std::string& own_key) {
+  const TimePoint now = std::chrono::steady_clock::now();
+  if (revising_ != 0 || now < next_review_.load()) return;
+  const bool users = has_users_();
+  const auto changes =
+      catalog == settled_[users].lock() ? std::vector<PortChange>() : find_port_changes(*catalog, users);
+  if (changes.empty()) settled_[users] = catalog;
+  next_review_ = now + 2 * kScheduleTick + 5 * (std::chrono::steady_clock::now() - now);  // at most a fifth of a core
+  for (const PortChange& change : changes) {
+    revise({catalog, change.definition}, [use = change.use](StoredDefinition& stored) {
+      stored.port = use;
+      return Effect{Effect::Kind::kChanged, use.is_taken() ? "is critical: " + use.health().reason : ""};
+    });
+  }
+  const serve::MutexLock lock(mutex_);
+  for (const auto& [key, job] : jobs_) {
+    const Checks& checks = job->definition->checks;  // with a TTL check, heartbeats show whether the instance runs
+    if (!job->overdue(now) || (!job->prober.empty() && job->prober != own_key) || checks.ttl || job->check->unprobed ||
+        job->check->health.level == conclave::HealthLevel::kCritical)
+      continue;
+    revise(job->definition, [index = job->check - checks.active.data()](StoredDefinition& stored) {
       stored.checks.active[index].unprobed = true;
       return Effect{Effect::Kind::kChanged, std::string("has an unknown health: ") + kUnprobedReason};
-    };
-    const bool stored = store("", *seen, edit, std::chrono::steady_clock::now() + kResultAgeMax);
-    const serve::MutexLock lock(mutex_);
-    job->next_mark = std::chrono::steady_clock::now() + (stored ? kRetryDelay : kOverdueAfter);
-  });
+    });
+  }
+}
+
+// If the definition changes first, the next review decides again.
+void Prober::revise(std::shared_ptr<const StoredDefinition> seen, Edit edit) {
+  ++revising_;
+  writes_.submit(
+      [this, seen = std::move(seen), edit = std::move(edit), deadline = next_review_.load() + kResultAgeMax] {
+        const auto unless_changed = [&](StoredDefinition& now) {
+          return now.revision == seen->revision ? edit(now) : Effect{};
+        };
+        if (next_review_.load() < deadline) store("", *seen, unless_changed, deadline);
+        --revising_;
+      });
 }
 
 // The checks of one instance often change together, so their writes conflict.
@@ -219,7 +240,10 @@ bool Prober::store(const std::string& own_key, const Definition& definition, con
       return true;
     } catch (const conclave::Exception& failure) {
       if (failure.error().code == Code::kAborted) continue;
-      if (failure.error().code == Code::kPermissionDenied || failure.error().code == Code::kInternal) denied_ = true;
+      if (failure.error().code == Code::kPermissionDenied || failure.error().code == Code::kInternal) {
+        denied_ = true;
+        next_review_ = std::chrono::steady_clock::now() + kOverdueAfter;  // the server audits each denial
+      }
       report(failure.error().message);
       break;
     }
@@ -230,7 +254,7 @@ bool Prober::store(const std::string& own_key, const Definition& definition, con
 void Prober::report(const std::string& problem) {
   if (std::chrono::steady_clock::now() < next_report_.load()) return;
   next_report_ = std::chrono::steady_clock::now() + std::chrono::seconds(10);
-  log_("cannot update active checks, which keep their last results: " + problem);
+  log_("cannot update the health of instances, which keep their last results: " + problem);
 }
 
 }  // namespace gateway

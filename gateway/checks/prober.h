@@ -1,17 +1,18 @@
-// Runs this gateway's share of the active checks.
+// Runs this gateway's share of the active checks, and marks the instances whose results do not count.
 #pragma once
 
 #include <absl/random/random.h>
 #include <absl/synchronization/mutex.h>
 
+#include <array>
 #include <atomic>
 #include <map>
 #include <memory>
 #include <thread>
 
+#include "base/worker_pool.h"
 #include "gateway/checks/results.h"
 #include "gateway/checks/roster.h"
-#include "gateway/support/work_queue.h"
 #include "gateway/view/views.h"
 #include "probe/runner.h"
 
@@ -19,10 +20,11 @@ namespace gateway {
 
 inline constexpr std::size_t kProbesInFlightMax = 1000;
 
-// Without networks, it refuses active checks, and only marks those that no gateway runs.
+// Without networks, it refuses active checks and runs none. `has_users` reports whether authentication is enabled.
 class Prober {
  public:
-  Prober(conclave::Client client, const ServiceView& services, ProberSite site, const std::string& ca_file, Log log);
+  Prober(conclave::Client client, const ServiceView& services, ProberSite site, const std::string& ca_file,
+         std::function<bool()> has_users, Log log);
 
   // Throws unless this gateway may run the checks of an instance at `address`, and fills in the gateway's site. Blocks.
   void accept(const std::string& address, Checks& checks) const;
@@ -40,9 +42,8 @@ class Prober {
     TimePoint due = {};
     TimePoint concluded = {};  // when the stored result was last confirmed
     ProbeSeries series = {};
-    bool reached = false;      // a probe found an allowed address
-    bool busy = false;         // a probe or the write of its result is in flight
-    TimePoint next_mark = {};  // the earliest attempt to mark it as unprobed
+    bool reached = false;  // a probe found an allowed address
+    bool busy = false;     // a probe or the write of its result is in flight
 
     bool overdue(TimePoint now) const;
   };
@@ -53,24 +54,30 @@ class Prober {
   void assign(const DefinitionTable& table, const Roster& roster, bool roster_changed);
   void start_due(const std::string& own_key);
   void conclude(const SharedJob& job, const probe::Outcome& outcome, TimePoint started);
-  void mark_unprobed(const SharedJob& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Every gateway reviews all instances, and the first write wins.
+  void review(const std::shared_ptr<const Catalog>& catalog, const std::string& own_key);
+  void revise(std::shared_ptr<const StoredDefinition> seen, Edit edit);
   bool store(const std::string& own_key, const Definition& definition, const Edit& edit, TimePoint deadline);
   void report(const std::string& problem);
 
   const conclave::Client client_;
   const ServiceView& services_;
   const ProberSite site_;
+  const std::function<bool()> has_users_;
   const Log log_;
   std::atomic<std::size_t> probed_ = 0;
   std::atomic<std::size_t> unprobed_ = 0;
   std::atomic<bool> denied_ = false;  // a result could not be stored, so other gateways should take over
   std::atomic<TimePoint> next_report_{};
+  std::atomic<TimePoint> next_review_{};
+  std::atomic<std::size_t> revising_ = 0;                // writes of the last review
+  std::array<std::weak_ptr<const Catalog>, 2> settled_;  // its ports need no change; by has_users_(), for thread_
   absl::Mutex mutex_;
   std::map<std::pair<std::string, std::string>, SharedJob> jobs_ ABSL_GUARDED_BY(mutex_);  // by key and CheckID
   std::size_t in_flight_ ABSL_GUARDED_BY(mutex_) = 0;
   Connectivity connectivity_ ABSL_GUARDED_BY(mutex_);
   absl::InsecureBitGen random_ ABSL_GUARDED_BY(mutex_);
-  WorkQueue writes_;  // holds at most one result and one mark for each check
+  WorkerPool writes_;  // holds at most one review, and one result for each check
   probe::Runner runner_;
   std::jthread thread_;
 };

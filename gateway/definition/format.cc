@@ -19,7 +19,7 @@ bool output_implies_response(const std::string& output) {
 nlohmann::json encode_check(const NamedCheck& check, bool with_health, nlohmann::json value) {
   value.update(
       {{"id", check.id}, {"name", check.name}, {"notes", check.notes}, {"retention_s", check.retention.count()}});
-  if (with_health) value.update({{"status", status_name(check.health.level)}, {"output", check.health.reason}});
+  if (with_health) value.update({{"status", to_string(check.health.level)}, {"output", check.health.reason}});
   if (check.separate) value["separate"] = true;
   return value;
 }
@@ -95,14 +95,9 @@ PortUse decode_port_use(const nlohmann::json& definition) {
 conclave::HealthLevel parse_status(const std::string& text) {
   for (const auto level :
        {conclave::HealthLevel::kPassing, conclave::HealthLevel::kWarning, conclave::HealthLevel::kCritical}) {
-    if (absl::EqualsIgnoreCase(text, status_name(level))) return level;
+    if (absl::EqualsIgnoreCase(text, std::string(to_string(level)))) return level;
   }
   refuse(Code::kInvalidArgument, "Status must be passing, warning or critical, not " + excerpt(text));
-}
-
-const char* status_name(conclave::HealthLevel level) {
-  if (level == conclave::HealthLevel::kPassing) return "passing";
-  return level == conclave::HealthLevel::kWarning ? "warning" : "critical";
 }
 
 std::string definition_key(const std::string& id, bool scoped, const std::string& service) {

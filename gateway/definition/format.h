@@ -15,7 +15,6 @@ std::string definition_key(const Definition& definition);
 std::string check_key(const std::string& check_id, bool scoped, const std::string& service);
 
 conclave::HealthLevel parse_status(const std::string& text);
-const char* status_name(conclave::HealthLevel level);
 
 std::string encode_definition(const Definition& definition);
 StoredDefinition decode_definition(const conclave::KeyValue& kv);  // throws kDataLoss

@@ -76,7 +76,7 @@ void Dispatcher::handle(serve::Exchange exchange) {
 void Dispatcher::stop() {
   stopping_.request_stop();
   waiters_.stop();
-  for (WorkQueue* queue : {&logins_, &writes_, &large_reads_, &listings_, &syncs_}) queue->stop();
+  for (WorkerPool* queue : {&logins_, &writes_, &large_reads_, &listings_, &syncs_}) queue->stop();
 }
 
 void Dispatcher::admit(const SharedRequest& request) {
@@ -193,8 +193,8 @@ void Dispatcher::attempt(Step step, const SharedRequest& request) try {
   respond(*request, text_response(500, "internal error: " + excerpt(failure.what())));
 }
 
-void Dispatcher::defer(WorkQueue& queue, Step step, const SharedRequest& request) {
-  queue.post([this, step, request, deadline = Clock::now() + kQueuedMax] {
+void Dispatcher::defer(WorkerPool& queue, Step step, const SharedRequest& request) {
+  queue.submit([this, step, request, deadline = Clock::now() + kQueuedMax] {
     if (Clock::now() < deadline) return attempt(step, request);
     respond(*request, text_response(503, "the cluster is unreachable, or the gateway is overloaded"));
   });

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "base/worker_pool.h"
 #include "gateway/http/body_cache.h"
 #include "gateway/http/route.h"
 #include "gateway/http/waiters.h"
-#include "gateway/support/work_queue.h"
 
 namespace gateway {
 
@@ -42,7 +42,7 @@ class Dispatcher {
   using Step = void (Dispatcher::*)(const SharedRequest&);
 
   void attempt(Step step, const SharedRequest& request);
-  void defer(WorkQueue& queue, Step step, const SharedRequest& request);
+  void defer(WorkerPool& queue, Step step, const SharedRequest& request);
   void block(const SharedRequest& request, const Resource& resource);
   void respond(const Request& request, serve::HttpResponse response);
 
@@ -55,12 +55,12 @@ class Dispatcher {
   std::atomic<Clock::time_point> last_logged_{};
   std::stop_source stopping_;
   BodyCache bodies_;
-  // Separate, so that neither wrong passwords nor long lists delay heartbeats.
-  WorkQueue logins_{4};
-  WorkQueue writes_{16};
-  WorkQueue large_reads_{1};
-  WorkQueue listings_{2};
-  WorkQueue syncs_{2};
+  // Separate, so that neither wrong passwords nor long lists delay heartbeats. The connections bound the queues.
+  WorkerPool logins_{"logins", 4, SIZE_MAX};
+  WorkerPool writes_{"writes", 16, SIZE_MAX};
+  WorkerPool large_reads_{"large-reads", 1, SIZE_MAX};
+  WorkerPool listings_{"listings", 2, SIZE_MAX};
+  WorkerPool syncs_{"syncs", 2, SIZE_MAX};
 };
 
 }  // namespace gateway

@@ -55,10 +55,10 @@ std::vector<Check> checks_of(const conclave::Instance& instance) {
 }
 
 std::string check_json(const conclave::Instance& instance, const Check& check, Index index) {
-  std::string json =
-      absl::Substitute(R"({"Node":$0,"CheckID":$1,"Name":$2,"Status":"$3","Notes":$4,"Output":$5,)",
-                       json_string(instance.address), json_string(check.id), json_string(check.name),
-                       status_name(check.health.level), json_string(check.notes), json_string(check.health.reason));
+  std::string json = absl::Substitute(R"({"Node":$0,"CheckID":$1,"Name":$2,"Status":"$3","Notes":$4,"Output":$5,)",
+                                      json_string(instance.address), json_string(check.id), json_string(check.name),
+                                      std::string(to_string(check.health.level)), json_string(check.notes),
+                                      json_string(check.health.reason));
   absl::SubstituteAndAppend(&json,
                             R"("ServiceID":$0,"ServiceName":$1,"ServiceTags":$2,"Type":"$3","Definition":{},)"
                             R"("CreateIndex":$4,"ModifyIndex":$4})",
@@ -100,7 +100,7 @@ std::string catalog_entry_json(const conclave::Instance& instance, const Service
 
 std::string prometheus_target_json(const conclave::Instance& instance) {
   std::map<std::string, std::string> labels;
-  const auto add = [&](std::string name, const std::string& value) {
+  const auto add = [&](std::string name, std::string_view value) {
     std::ranges::replace_if(
         name, [](unsigned char c) { return !absl::ascii_isalnum(c); }, '_');
     if (!value.empty()) labels.try_emplace("__meta_conclave_" + name, value);  // to Prometheus, empty means absent
@@ -109,7 +109,7 @@ std::string prometheus_target_json(const conclave::Instance& instance) {
   add("id", instance.id);
   add("zone", instance.zone);
   add("version", instance.version);
-  add("health", status_name(shown_health(instance).level));
+  add("health", to_string(shown_health(instance).level));
   add("draining", instance.draining ? "true" : "false");
   if (!instance.tags.empty()) add("tags", "," + absl::StrJoin(instance.tags, ",") + ",");
   for (const auto& [name, value] : instance.metadata) add("metadata_" + name, value);

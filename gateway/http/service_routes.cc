@@ -133,7 +133,7 @@ AppendInstance append_checks(const std::string& state) {
     refuse(Code::kInvalidArgument, "the state must be any, passing, warning or critical, not " + excerpt(state));
   return [state](std::string& json, const conclave::Instance& instance, const Service& service) {
     for (const Check& check : checks_of(instance)) {
-      if (state == "any" || state == status_name(check.health.level))
+      if (state == "any" || state == to_string(check.health.level))
         append_item(json, check_json(instance, check, service.index));
     }
   };

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/pause.h"
 #include "gateway/definition/format.h"
-#include "gateway/support/pause.h"
 #include "gateway/support/text.h"
 #include "serve/mutex_lock.h"
 
@@ -17,7 +17,7 @@ DefinitionView::DefinitionView(conclave::Client client, Publish publish)
       publish_(std::move(publish)),
       source_([this] {
         const auto reconcile = [this](const auto& /*key*/, const auto& /*now*/) {
-          wake();
+          wakeups_.release();
           return conclave::Requeue::done();
         };
         const auto decode = [this](const conclave::KeyValue& kv) {  // sees even a version that is soon replaced
@@ -40,7 +40,7 @@ conclave::Status DefinitionView::sync(const std::stop_token& stop) {
 
 void DefinitionView::run(const std::stop_token& stop) {
   constexpr std::chrono::milliseconds kTick{250};
-  const std::stop_callback on_stop(stop, [this] { wake(); });
+  const std::stop_callback on_stop(stop, [this] { wakeups_.release(); });
   while (!stop.stop_requested() && !source_.wait_ready({.timeout = kTick, .stop = stop})) {
     if (!is_denied(stop)) continue;
     publish_(std::make_shared<const DefinitionTable>());
@@ -50,16 +50,10 @@ void DefinitionView::run(const std::stop_token& stop) {
     const auto start = std::chrono::steady_clock::now();
     refresh();
     // A stream of changes takes at most a fifth of a core.
-    pause_for(std::min<std::chrono::nanoseconds>(4 * (std::chrono::steady_clock::now() - start), 4 * kTick), stop);
-    const serve::MutexLock lock(wake_mutex_);
-    wake_mutex_.AwaitWithTimeout(absl::Condition(&woken_), absl::FromChrono(kTick));
-    woken_ = false;
+    wait_unless_stopped(std::min<std::chrono::nanoseconds>(4 * (std::chrono::steady_clock::now() - start), 4 * kTick),
+                        stop);
+    for (bool woken = wakeups_.try_acquire_for(kTick); woken;) woken = wakeups_.try_acquire();
   }
-}
-
-void DefinitionView::wake() {
-  const serve::MutexLock lock(wake_mutex_);
-  woken_ = true;
 }
 
 bool DefinitionView::is_denied(const std::stop_token& stop) const {

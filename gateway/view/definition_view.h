@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <semaphore>
 #include <thread>
 
 #include "conclave/informer.h"
@@ -24,15 +25,13 @@ class DefinitionView {
 
  private:
   void run(const std::stop_token& stop);
-  void wake();
   bool is_denied(const std::stop_token& stop) const;
   void refresh();
 
   const conclave::Client client_;
   const Publish publish_;
   PastHolders past_holders_;
-  absl::Mutex wake_mutex_;
-  bool woken_ ABSL_GUARDED_BY(wake_mutex_) = false;
+  std::counting_semaphore<> wakeups_{0};
   absl::Mutex mutex_;
   std::shared_ptr<const DefinitionTable> table_ ABSL_GUARDED_BY(mutex_);
   std::uint64_t resets_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -29,7 +29,7 @@ void ServiceView::refresh(std::shared_ptr<const DefinitionTable> table) {
   if (redefined) table_ = std::move(table);
   const auto now = table_ ? source_.snapshot() : nullptr;
   if (!now || (std::exchange(snapshot_, now) == now && !redefined)) return;
-  catalog_.set(std::make_shared<const Catalog>(*now, catalog_.get().get(), table_));
+  catalog_ = std::make_shared<const Catalog>(*now, catalog().get(), table_);
   on_change_();
 }
 
@@ -84,7 +84,7 @@ void KeyView::refresh() {
   if (previous && now.resets() != previous->resets() && now.size() == 0)
     return hooks_.log("the cluster came back without keys below " + excerpt(prefix_) + "; serving the last values");
   hooks_.before_change();
-  table_.set(std::make_shared<const KeyTable>(now, previous.get()));
+  table_ = std::make_shared<const KeyTable>(now, previous.get());
   hooks_.after_change();
 }
 

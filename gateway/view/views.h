@@ -3,13 +3,13 @@
 
 #include <absl/synchronization/mutex.h>
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
 #include <utility>
 
-#include "gateway/support/published.h"
 #include "gateway/support/shared_sync.h"
 #include "gateway/support/text.h"
 #include "gateway/view/catalog.h"
@@ -24,8 +24,8 @@ class ServiceView {
   ~ServiceView();
 
   const conclave::ServiceCatalog& source() const { return source_; }
-  std::shared_ptr<const Catalog> catalog() const { return catalog_.get(); }  // null before the first load
-  std::shared_ptr<const Catalog> require_catalog() const;                    // throws instead
+  std::shared_ptr<const Catalog> catalog() const { return catalog_; }  // null before the first load
+  std::shared_ptr<const Catalog> require_catalog() const;              // throws instead
   const SharedSync& sync() const { return sync_; }
   bool has_held(const std::string& id, const std::string& host) const {
     return definitions_ && definitions_->past_holders().contains(id, host);
@@ -37,7 +37,7 @@ class ServiceView {
 
   const std::function<void()> on_change_;
   const SharedSync sync_{[this](const std::stop_token& stop) { return catch_up(stop); }};
-  Published<Catalog> catalog_;
+  std::atomic<std::shared_ptr<const Catalog>> catalog_;
   absl::Mutex mutex_;
   std::shared_ptr<const conclave::CatalogSnapshot> snapshot_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<const DefinitionTable> table_
@@ -59,7 +59,7 @@ class KeyView {
   // Call it until there is a table, because an empty prefix reports no change. From then on, changes call it.
   void refresh();
   const std::string& prefix() const { return prefix_; }
-  std::shared_ptr<const KeyTable> table() const { return table_.get(); }  // null before the first load
+  std::shared_ptr<const KeyTable> table() const { return table_; }  // null before the first load
   std::chrono::milliseconds staleness() const { return source_.staleness(); }
   const SharedSync& sync() const { return sync_; }
 
@@ -69,7 +69,7 @@ class KeyView {
   const SharedSync sync_{[this](const std::stop_token& stop) { return catch_up(stop); }};
   const std::string prefix_;
   const Hooks hooks_;
-  Published<KeyTable> table_;
+  std::atomic<std::shared_ptr<const KeyTable>> table_;
   absl::Mutex mutex_;
   std::pair<std::uint64_t, conclave::Revision> seen_ ABSL_GUARDED_BY(mutex_);  // resets and revision
   bool active_ ABSL_GUARDED_BY(mutex_) = false;  // source_ is not being constructed or destroyed

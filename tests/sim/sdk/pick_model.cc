@@ -48,6 +48,7 @@ void PickModel::inherit(const PickModel& earlier, Time connects_at) {
   for (const conclave::Instance& instance : earlier.list().instances) {
     Entry entry = earlier.entries_.at(instance.id);
     entry.unknown = std::exchange(entry.expired, false) || entry.unknown;
+    entry.must_be_mass = entry.may_be_mass = false;
     if (entry.unknown) sim_.journal.count("unknown health cached");
     entries_[instance.id] = entry;
   }
@@ -101,6 +102,7 @@ void PickModel::take_first_list(std::int64_t revision) {
     entry.expired_at = -1h;
     entry.must_until = connects_at_ + keep;
     entry.may_until = now() + keep;
+    entry.must_be_mass = entry.may_be_mass = keep == kMassKeep;
   }
   for (const Change* record : records) apply(*record);
 }
@@ -138,7 +140,9 @@ void PickModel::judge_mass_expiry(bool certain) {
   std::size_t recent = 0;
   std::size_t registered = 0;
   for (const auto& [id, entry] : entries_) {
-    if (is_recent(entry)) ++recent;
+    const bool kept =
+        certain ? entry.must_be_mass && now() < entry.must_until : entry.may_be_mass && now() < entry.may_until;
+    if (is_recent(entry) || kept) ++recent;
     if (!entry.expired) ++registered;
   }
   if (recent + registered < kMassListMin || recent <= registered) return;
@@ -146,7 +150,9 @@ void PickModel::judge_mass_expiry(bool certain) {
   for (auto& [id, entry] : entries_) {
     if (!is_recent(entry)) continue;
     entry.may_until = entry.expired_at + kMassKeep;
+    entry.may_be_mass = true;
     if (certain) entry.must_until = entry.may_until;
+    entry.must_be_mass |= certain;
   }
 }
 

@@ -47,6 +47,8 @@ class PickModel {
     // An expired instance must be listed until the first time, and may be until the second.
     Time must_until{};
     Time may_until{};
+    bool must_be_mass = false;  // it is kept for a mass expiry
+    bool may_be_mass = false;
   };
   struct Calls {
     Time suspect_until{};            // it may be ejected

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "conclave/call.h"
@@ -19,6 +20,7 @@ namespace conclave {
 inline namespace v1 {
 
 enum class HealthLevel : std::uint8_t { kPassing, kWarning, kCritical };
+std::string_view to_string(HealthLevel level) noexcept;  // "passing", as in records
 
 struct Health {
   HealthLevel level = HealthLevel::kPassing;

@@ -101,17 +101,15 @@ TimePoint InstanceTable::grace_end() const {
 }
 
 // A record that goes without `draining` first has expired.
-void InstanceTable::left(const std::string& key, const Record& record, TimePoint now) {
-  if (adjusted(*record.instance, record.override_copy).draining) return;
+void InstanceTable::left(const std::string& key, Record record, TimePoint now) {
+  if (adjusted(record).draining) return;
   // The outage does not explain the expiry of an instance that has reached the cluster since.
   const bool recovered = record.seen_at >= outage_.begin && record.seen_at + kReplayedWithin <= now;
   // Other frameworks delete their records without draining, so each of their deployments would look like a mass expiry.
   const bool suggests_expiry = registry_ == kServicesPrefix || !record.instance->start.empty();
-  gone_.insert_or_assign(key, Gone{.instance = *record.instance,
-                                   .override_copy = record.override_copy,
-                                   .at = now,
-                                   .kept_until = record.leased && !recovered ? grace_end() : TimePoint::min(),
-                                   .suggests_expiry = suggests_expiry});
+  record.instance = std::make_shared<const Instance>(*record.instance);  // must not keep an earlier list alive
+  const TimePoint kept_until = record.leased && !recovered ? grace_end() : TimePoint::min();
+  gone_.insert_or_assign(key, Gone{std::move(record), now, kept_until, suggests_expiry});
 }
 
 // When more than a share of the list expires at once, the fault is more likely on the way to the servers than with all
@@ -120,8 +118,10 @@ void InstanceTable::protect(TimePoint now) {
   protect_deferred_.reset();
   changed_ = changed(now);  // forget_gone() may remove a listed instance
   forget_gone(now);
+  // Those that are still kept count too, or the last survivor would leave the list before them.
   const auto recent = [now](const auto& entry) {
-    return entry.second.suggests_expiry && entry.second.at + kExpiryWindow > now;
+    const Gone& gone = entry.second;
+    return gone.mass_expiry || (gone.suggests_expiry && gone.at + kExpiryWindow > now);
   };
   const auto expired = static_cast<std::size_t>(std::ranges::count_if(gone_, recent));
   const std::size_t all = records_.size() + expired;
@@ -134,8 +134,8 @@ void InstanceTable::protect(TimePoint now) {
   }
   if (news)
     complaints_.push_back(service_ + ": " + std::to_string(expired) + " of " + std::to_string(all) +
-                          " instances expired within " + std::to_string(kExpiryWindow.count()) +
-                          " s; they are kept for " + std::to_string(protection_.keep_for.count()) + " ms");
+                          " instances expired; they are kept for " + std::to_string(protection_.keep_for.count()) +
+                          " ms");
 }
 
 void InstanceTable::forget_gone(TimePoint now) {
@@ -201,12 +201,12 @@ void InstanceTable::set_copy(std::vector<Instance> instances) {
   from_copy_ = true;
 }
 
-Instance InstanceTable::adjusted(const Instance& instance, const std::string& override_copy) const {
-  Instance result = instance;
+Instance InstanceTable::adjusted(const Record& record) const {
+  Instance result = *record.instance;
   result.standby = false;  // a record may point into an earlier list
-  if (const auto wanted = overrides_.find(instance.id); wanted != overrides_.end()) wanted->second.lay_over(result);
-  if (!uses_override_copies_ || override_copy.empty()) return result;
-  if (const auto wanted = Override::decode(override_copy)) wanted->lay_over(result);
+  if (const auto wanted = overrides_.find(result.id); wanted != overrides_.end()) wanted->second.lay_over(result);
+  if (!uses_override_copies_ || record.override_copy.empty()) return result;
+  if (const auto wanted = Override::decode(record.override_copy)) wanted->lay_over(result);
   return result;
 }
 
@@ -217,11 +217,11 @@ std::vector<Instance> InstanceTable::visible(TimePoint now) {
   changed_ = false;
   std::vector<Instance> all;
   all.reserve(records_.size() + gone_.size());
-  for (const auto& [key, record] : records_) all.push_back(adjusted(*record.instance, record.override_copy));
+  for (const auto& [key, record] : records_) all.push_back(adjusted(record));
   const auto living = static_cast<std::ptrdiff_t>(all.size());
   for (const auto& [key, gone] : gone_) {
     if (gone.kept_until <= now) continue;
-    all.push_back(adjusted(gone.instance, gone.override_copy));
+    all.push_back(adjusted(gone.record));
     all.back().expiry_protected = all.back().health_unknown = true;
   }
   std::ranges::inplace_merge(all, all.begin() + living, std::less<>{}, &Instance::id);

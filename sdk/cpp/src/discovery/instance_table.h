@@ -70,8 +70,7 @@ class InstanceTable {
     std::string override_copy = {};
   };
   struct Gone {
-    Instance instance;
-    std::string override_copy;
+    Record record;
     TimePoint at;
     TimePoint kept_until;
     bool suggests_expiry = true;  // its program would have drained it before a shutdown
@@ -80,12 +79,12 @@ class InstanceTable {
 
   void read(const KeyValue& kv, TimePoint now);
   void read_override(const KeyValue& kv);
-  void left(const std::string& key, const Record& record, TimePoint now);
+  void left(const std::string& key, Record record, TimePoint now);
   TimePoint grace_end() const;
   void protect(TimePoint now);
   void forget_gone(TimePoint now);
   void complain(const std::string& key, const Error& error);
-  Instance adjusted(const Instance& instance, const std::string& override_copy) const;
+  Instance adjusted(const Record& record) const;
 
   const std::string service_;
   const std::string registry_;

@@ -75,6 +75,15 @@ TEST(InstanceTable, KeepsThoseThatExpireTogetherForAWhile) {
   EXPECT_EQ(table.next_change(), kNever);
 }
 
+TEST(InstanceTable, KeepsTheSurvivorOfAMassExpiryIfItExpiresLater) {
+  InstanceTable table("pay", {});
+  table.set_records(records("abcd"), kStart);
+  table.apply_records(events(EventType::kDelete, records("abc")), kStart);
+  table.apply_records(events(EventType::kDelete, records("d")), kStart + 30s);
+  EXPECT_EQ(seen(table, kStart + 30s), "ABCD");
+  EXPECT_EQ(seen(table, kStart + 60s), "D");
+}
+
 TEST(InstanceTable, ProtectsNeitherWhatWasDrainedNorShortListsNorSlowLosses) {
   InstanceTable table("pay", {});
   table.set_records(records("abcd"), kStart);

@@ -11,6 +11,11 @@
 namespace conclave {
 inline namespace v1 {
 
+std::string_view to_string(HealthLevel level) noexcept {
+  if (level == HealthLevel::kPassing) return "passing";
+  return level == HealthLevel::kWarning ? "warning" : "critical";
+}
+
 std::string Instance::host_port() const {
   const bool ipv6 = address.find(':') != std::string::npos;
   return (ipv6 ? "[" + address + "]" : address) + ":" + std::to_string(port);
@@ -146,18 +151,6 @@ Result<Json> parse_any_record(std::string_view text) {
 bool valid_name(std::string_view name) {
   return !name.empty() && name.size() <= kNameMax && alphanumeric(name.front()) &&
          std::ranges::all_of(name, [](char c) { return alphanumeric(c) || c == '.' || c == '_' || c == '-'; });
-}
-
-std::string_view to_string(HealthLevel level) {
-  switch (level) {
-    case HealthLevel::kPassing:
-      return "passing";
-    case HealthLevel::kWarning:
-      return "warning";
-    case HealthLevel::kCritical:
-      break;
-  }
-  return "critical";
 }
 
 std::string_view service_in_key(std::string_view key, std::string_view root) {

@@ -66,6 +66,4 @@ class Override {
   Json record_;
 };
 
-std::string_view to_string(HealthLevel level);
-
 }  // namespace conclave::inline v1::internal
