@@ -172,7 +172,7 @@ void Agent::heartbeat(const std::string& check_id, const conclave::Health& healt
   // A note with a time stamp would otherwise wake every watcher at each heartbeat.
   if (health.level != conclave::HealthLevel::kPassing || check.health.level != health.level) check.health = health;
   if (PortUse& port = definition.port; port.is_taken()) {  // it still runs, so the port is shared
-    port.shared_with.push_back(port.taken_by.substr(0, port.taken_by.find('/')));
+    port.shared_with.push_back(port.taker().service);
     port.release();
   }
   if (!definition.checks.active.empty() || stored->port.is_taken()) definition = definitions_.save(definition, stored);

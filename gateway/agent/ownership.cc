@@ -27,7 +27,6 @@ void add_rival(Definition& holder, const Definition& rival) {
   add_rival_host(holder, rival.registered_from);
 }
 
-// A full list stays as it is, so that identical registrations still write nothing.
 void add_sharing_user(Definition& definition, const std::string& user) {
   auto& users = definition.shared_with;
   if (!user.empty() && user != definition.registered_by && users.size() < kRememberedMax &&
@@ -71,12 +70,13 @@ const Holder* find_replica(const Definition& instance, const Holders& replicas) 
   return found != replicas.end() ? *found : nullptr;
 }
 
-// A container that restarts may keep its IP address, and get another host name.
+// A container that restarts may keep its IP address, and get another host name. A loopback address may become the
+// host's.
 bool is_renamed(const Definition& claimant, const Definition& held) {
   const std::string& address = claimant.instance.address;
-  if (held.checks.active.empty() || claimant.instance.port != held.instance.port ||
-      claimant.registered_from != held.registered_from)
-    return false;
+  if (claimant.instance.port != held.instance.port || claimant.registered_from != held.registered_from) return false;
+  if (probe::is_local_host(held.instance.address) && !probe::is_local_host(address)) return true;
+  if (held.checks.active.empty()) return false;
   const auto is_own = [&](const std::string& ip) {
     return claimant.came_from(ip) && (address == ip || !probe::is_ip_address(address));
   };

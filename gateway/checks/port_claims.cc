@@ -45,19 +45,33 @@ bool competes(const Claim& own, const Claim& other, bool users) {
   // Within a service, the only harm is that the newer instance passes the checks of a crashed one.
   if (old.instance.service == other.instance->service && !old.checks.only_active()) return false;
   if (other.definition == nullptr) return !users;
-  return (!users || old.registered_by == other.definition->registered_by) &&
-         !shares_with(other.definition->port, old.instance.service) && !has_own_check(old, *other.definition);
+  const auto host_of = [](const Definition& one) {
+    return one.registered_from.substr(one.registered_from.find('@') + 1);
+  };
+  return (!users || old.registered_by == other.definition->registered_by) && !has_own_check(old, *other.definition) &&
+         (host_of(old) == host_of(*other.definition) || !probe::is_local_host(old.instance.address));
+}
+
+// An instance of the same service has the port only while it is registered, or the service could be left with none.
+bool stays_taken(const Definition& old, const Catalog& catalog) {
+  const conclave::Instance taker = old.port.taker();
+  return old.port.is_taken() &&
+         (taker.service != old.instance.service || catalog.definitions()->find(taker) != nullptr ||
+          catalog.find_instance(taker) != nullptr);
 }
 
 PortUse judge(const Claim& own, std::span<const Claim> newest, bool users) {
-  PortUse use = own.definition->port;
+  PortUse use{own.definition->port.shared_with};
   for (const Claim& other : newest) {
     const conclave::Instance& rival = *other.instance;
-    if (other.round > own.round) break;
-    if (other.definition == own.definition || shares_with(use, rival.service) || !competes(own, other, users)) continue;
-    // A definition without a time was stored when every port could be shared.
-    if (other.round < own.round && (other.definition == nullptr || other.definition->registered_ms != 0))
-      return {own.definition->port.shared_with, rival.service + "/" + rival.id, other.at_ms};
+    const Definition* defined = other.definition;
+    if (defined == own.definition || shares_with(use, rival.service)) continue;
+    if (defined == nullptr || !shares_with(defined->port, own.instance->service)) {
+      if (other.round > own.round || !competes(own, other, users)) continue;
+      // A definition without a time was stored when every port could be shared.
+      if (other.round < own.round && (defined == nullptr || defined->registered_ms != 0))
+        return {own.definition->port.shared_with, rival.service + "/" + rival.id, other.at_ms};
+    }
     use.shared_with.push_back(rival.service);
   }
   return use;
@@ -90,7 +104,7 @@ std::vector<PortChange> find_port_changes(const Catalog& catalog, bool users) {
     for (std::size_t i = 1; i < claims.size(); ++i)
       claims[i].round = claims[i - 1].round + (claims[i - 1].at_ms - claims[i].at_ms > kTogetherMs ? 1 : 0);
     for (const Claim& claim : claims) {
-      if (claim.definition == nullptr || claim.definition->port.is_taken()) continue;
+      if (claim.definition == nullptr || stays_taken(*claim.definition, catalog)) continue;
       PortUse use = judge(claim, {claims.data(), std::min(claims.size(), kComparedMax + 1)}, users);
       if (use != claim.definition->port) changes.push_back({claim.definition, std::move(use)});
     }

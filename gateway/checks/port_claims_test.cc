@@ -64,8 +64,8 @@ TEST(PortClaims, ServicesShareAPortOnPurpose) {
   EXPECT_EQ(port_changes({{"a", 1000, "/a"}, {"b", 9000, "/b"}}), "");
   EXPECT_EQ(port_changes({{"a", 1000, "none"}, {"a", 9000, "none"}}), "");
   EXPECT_EQ(port_changes({{"a", 1000, "tcp", "red", "a.test"}, {"b", 9000, "tcp", "red", "b.test"}}), "");
-  EXPECT_EQ(port_changes({{.service = "a", .at_ms = 1000, .shared_with = {"b"}}, {"b", 9000}}), "");
-  EXPECT_EQ(port_changes({{"a", 1000}, {.service = "b", .at_ms = 9000, .shared_with = {"a"}}}), "");
+  EXPECT_EQ(port_changes({{.service = "a", .at_ms = 1000, .shared_with = {"b"}}, {"b", 9000}}), "1 with a");
+  EXPECT_EQ(port_changes({{"a", 1000}, {.service = "b", .at_ms = 9000, .shared_with = {"a"}}}), "0 with b");
 }
 
 TEST(PortClaims, AUserAffectsOnlyItsOwnInstances) {

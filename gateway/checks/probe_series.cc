@@ -12,8 +12,7 @@ ProbeResult ProbeSeries::add(const ActiveCheck& check, const probe::Outcome& out
   const auto witness = outcome.lookup_failed ? connectivity.resolved : connectivity.reached;
   witnessed_ = failed && streak_ < 0 ? std::min(witnessed_ + (witness > previous_ ? 1 : 0), kWitnessesNeeded) : 0;
   // As in Consul, the thresholds do not apply to the first probe. A takeover continues from the stored result.
-  const bool was_critical = check.health.level == conclave::HealthLevel::kCritical;
-  if (streak_ == 0 && (check.unprobed || (check.failing_since_ms == 0 && (was_critical || !check.responds))))
+  if (streak_ == 0 && (check.unprobed || check.awaits_result() || (check.failing_since_ms == 0 && !check.responds)))
     streak_ = failed ? -check.failures : check.successes;
   streak_ = std::clamp(failed ? std::min(streak_, 0) - 1 : std::max(streak_, 0) + 1, -kStreakMax, kStreakMax);
   previous_ = now;
@@ -22,7 +21,8 @@ ProbeResult ProbeSeries::add(const ActiveCheck& check, const probe::Outcome& out
   ProbeResult result{.outcome = outcome, .may_deregister = certain || witnessed_ == kWitnessesNeeded};
   if (failed ? -streak_ >= check.failures : streak_ >= check.successes) {
     result.health = outcome.health;
-  } else if (check.warning_failures != 0 && -streak_ >= check.warning_failures && !was_critical) {
+  } else if (check.warning_failures != 0 && -streak_ >= check.warning_failures &&
+             check.health.level != conclave::HealthLevel::kCritical) {
     result.health = conclave::Health::warning(outcome.health.reason);
   }
   return result;

@@ -109,13 +109,13 @@ void Prober::assign(const DefinitionTable& table, const Roster& roster, bool ros
         SharedJob& job = jobs_[key] = std::move(before[key]);
         if (job && job->definition == definition && !roster_changed) continue;
         const std::string prober = roster.prober_of(definition->instance, check);
-        const bool unknown = check.health.level == conclave::HealthLevel::kCritical && check.failing_since_ms == 0;
         if (!job || job->prober != prober || job->check->target != check.target ||
             job->check->interval != check.interval ||
             job->definition->instance.address != definition->instance.address ||
-            job->definition->created != definition->created || (unknown && job->check->failing_since_ms != 0)) {
+            job->definition->created != definition->created ||
+            (check.awaits_result() && !job->check->awaits_result())) {
           // A registration gets a tick to finish, and the checks of a takeover are spread out.
-          const auto ticks = unknown ? 1 : std::min(check.interval, kRetryDelay) / kScheduleTick;
+          const auto ticks = check.awaits_result() ? 1 : std::min(check.interval, kRetryDelay) / kScheduleTick;
           job =
               std::make_shared<Job>(Job{.prober = prober,
                                         .due = now + kScheduleTick * absl::Uniform<std::int64_t>(random_, 1, ticks + 1),

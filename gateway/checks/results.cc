@@ -36,7 +36,7 @@ void require_result_permission(const conclave::Client& client, const conclave::C
 // A check keeps its first reason, because the symptoms of one failure often alternate.
 Effect apply_result(ActiveCheck& check, const ProbeResult& result, std::int64_t now_ms) {
   using Contact = probe::Outcome::Contact;
-  const bool pauses = result.outcome.contact == Contact::kAccepted && !result.health;  // too briefly to count
+  const bool pauses = result.outcome.contact != Contact::kResponse && !result.health;  // too briefly to count
   const bool responds = pauses ? check.responds : result.outcome.contact == Contact::kResponse;
   const bool turned = std::exchange(check.responds, responds) != responds;
   bool changed = remember_addresses(check, result.outcome) || turned;
@@ -82,6 +82,8 @@ void store_edit(const conclave::Client& client, const std::string& prober, const
   const auto result = client.commit(change).or_throw();
   if (!result.succeeded) refuse_concurrent_change(key);
   if (!ends && !effect.cause.empty()) log(excerpt(record_key) + " " + effect.cause);
+  // Expiry protection may still serve an instance without a record.
+  if (stored->checks.ttl && stored->port.is_taken() && !record.exists() && !ends) records.withdraw(*stored, record);
   if (!ends) return;
   stored->revision = result.revision;
   records.withdraw(*stored, record);

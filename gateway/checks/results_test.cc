@@ -22,7 +22,7 @@ TEST(Results, OnlyTheFirstProbeOfACheckIgnoresItsThresholds) {
       return check.shown_health().level == conclave::HealthLevel::kPassing;
     };
     EXPECT_EQ(passes_after(passes ? success : failure), passes);
-    EXPECT_EQ(passes_after(passes ? failure : success), passes);
+    for (int i = 0; i < 2; ++i) EXPECT_EQ(passes_after(passes ? failure : success), passes);
     check.unprobed = true;
     EXPECT_EQ(passes_after(passes ? failure : success), !passes);
   }

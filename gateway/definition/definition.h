@@ -42,6 +42,7 @@ struct ActiveCheck : NamedCheck {
   bool unprobed = false;                    // no gateway runs it, so `health` is too old to count
   std::vector<std::string> addresses = {};  // the last known ones of a host name
 
+  bool awaits_result() const { return health.level == conclave::HealthLevel::kCritical && failing_since_ms == 0; }
   conclave::Health shown_health() const { return unprobed ? conclave::Health::warning(kUnprobedReason) : health; }
 };
 
@@ -68,6 +69,9 @@ struct PortUse {
 
   bool operator==(const PortUse&) const = default;
   bool is_taken() const { return !taken_by.empty(); }
+  conclave::Instance taker() const {
+    return {.id = taken_by.substr(taken_by.find('/') + 1), .service = taken_by.substr(0, taken_by.find('/'))};
+  }
   void release() { *this = {shared_with}; }
   conclave::Health health() const {
     return conclave::Health::critical("the newer instance " + taken_by +

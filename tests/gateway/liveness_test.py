@@ -120,8 +120,35 @@ class AddressReuse(Fleet):
         self.listen(A)
         for newer, older in (("shop", "billing"), ("billing", "shop"), ("shop", "billing")):
             self.later()
-            self.announce(newer, A)
+            self.announce(newer, A, Interval="1h")
             self.expect_dns(**{newer: [A], older: []})
+
+    def test_an_instance_of_the_same_service_has_the_port_only_while_it_is_registered(self):
+        self.start()
+        self.listen(A)
+        self.announce("web", A, "old")
+        self.later()
+        self.announce("web", A, "new")
+        self.expect("old", "critical", "web/new")
+        self.put("/v1/agent/service/deregister/new", source=A)
+        self.expect_passing("old")
+
+    def test_expiry_protection_keeps_no_address_that_another_service_has_taken(self):
+        self.start("--expiry-protection=1h")
+        for host in (A, B, C, "127.0.0.5"):
+            self.put(REGISTER, {"Name": "shop", "ID": host, "Address": host, "Port": 80, "Check": {"TTL": "1h", "Status": "passing"}})
+        self.ctl("del", "--prefix", "/services/shop/")  # as their expiry would
+        self.later()
+        self.put(REGISTER, {"Name": "billing", "Address": A, "Port": 80})
+        self.expect_dns(shop=[B, C, "127.0.0.5"], billing=[A])
+
+    def test_each_host_has_its_own_loopback_addresses(self):
+        gateways = {host: self.start(f"--advertise-address={host}") for host in (A, B)}
+        for service, host in (("first", A), ("replaced", B), ("last", B)):
+            self.gateway = gateways[host]
+            self.later()
+            self.put(REGISTER, {"Name": service, "Address": "127.0.0.1", "Port": 80})
+        self.expect_dns(replaced=[], first=["127.0.0.1"], last=["127.0.0.1"])
 
     def test_a_newcomer_at_the_address_of_a_host_name(self):
         self.start()
@@ -161,6 +188,7 @@ class AddressReuse(Fleet):
         self.later()
         self.put(REGISTER, {"Name": "other", "Address": B, "Port": 80})
         self.expect_dns(witness=[], plain=[], beating=[A], newest=[A])
+        until(lambda: any("beating" in one.get("port_shared_with", ()) for one in self.definitions() if one["record"]["id"] == "newest"))
 
     def test_one_user_cannot_take_the_port_of_another(self):
         for user in ("red", "blue"):
