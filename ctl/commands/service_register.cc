@@ -81,8 +81,17 @@ conclave::HealthCheck wait_for_port(const Arguments& arguments, const conclave::
     throw Failure(Exit::kBadArguments, "--check-timeout: " + valid.error().message);
   const std::string notice = "conclavectl: " + service.service + ": waiting for " + arguments.positional[1] +
                              " to accept a TCP connection (use --no-wait for UDP, or if this host cannot reach it): ";
+  // A program that cannot bind an occupied port soon exits. Its registration would take the port from the owner.
+  std::vector<std::string> none;
+  const bool occupied = probe_once(service.address, {target.url, 200ms}, none) == conclave::Health::passing();
+  if (occupied)
+    print_diagnostic(
+        "conclavectl: " + service.service + ": " + arguments.positional[1] +
+        " accepts connections before the command has started; waiting 5 s in case it cannot bind the port");
   return {.check =
-              [host = service.address, target, notice, &waiting, stop] {
+              [host = service.address, target, notice, occupied, &waiting, stop] {
+                if (occupied && waiting && !wait_unless_stopped(5s, stop))
+                  return conclave::Health::critical("cancelled");
                 std::vector<std::string> addresses;
                 std::set<std::string> reported;
                 for (auto pause = 20ms; waiting; pause = std::min(2 * pause, 500ms)) {
@@ -185,7 +194,7 @@ void run_service_register(Context& context, const Arguments& arguments) {
   if (!registered && command.empty()) throw Failure(Exit::kError, "the instance was never registered");
   if (!registered) {
     warn("the command ended before the instance was registered" +
-         (waiting ? ": " + arguments.positional[1] + " accepted no connection" : ""));
+         (waiting ? ", while waiting for " + arguments.positional[1] : ""));
   }
   if (code != 0) throw Failure(static_cast<Exit>(code));
 }

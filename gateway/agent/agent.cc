@@ -75,10 +75,13 @@ void keep_checks(Checks& checks, Checks before) {
   add_checks(checks, before);
 }
 
-// For an instance that registers again at its address.
+// For an instance that registers again from its host or at its address.
 void keep_state(Definition& definition, const Definition& before, const Record& record, bool replace_checks) {
+  const bool moved = definition.instance.address != before.instance.address;
+  if (moved && definition.registered_from != before.registered_from) return;
   definition.instance.draining = before.instance.draining;
   definition.maintenance_reason = before.maintenance_reason;
+  if (moved) return;
   if (!replace_checks) keep_checks(definition.checks, current_checks(before, record));
   if (definition.instance.port != before.instance.port) return;
   definition.port.shared_with = before.port.shared_with;
@@ -103,8 +106,7 @@ bool Agent::register_as(Intent intent, Definition definition, bool replace_check
   require_access(definition);
   const auto before = definitions_.reload(definition);
   const Record record = read_own_record(definition);
-  if (before && before->instance.address == definition.instance.address)
-    keep_state(definition, *before, record, replace_checks);
+  if (before) keep_state(definition, *before, record, replace_checks);
   const std::vector<Holder> holders = find_holders(intent, definition, record);
   Decision decision = resolve({intent, requester_, definition.instance.id, definition}, holders);
   if (decision.verdict == Verdict::kQualified) return false;
@@ -172,7 +174,7 @@ void Agent::heartbeat(const std::string& check_id, const conclave::Health& healt
   // A note with a time stamp would otherwise wake every watcher at each heartbeat.
   if (health.level != conclave::HealthLevel::kPassing || check.health.level != health.level) check.health = health;
   if (PortUse& port = definition.port; port.is_taken()) {  // it still runs, so the port is shared
-    port.shared_with.push_back(port.taker().service);
+    port.shared_with.push_back(port.taker_service());
     port.release();
   }
   if (!definition.checks.active.empty() || stored->port.is_taken()) definition = definitions_.save(definition, stored);

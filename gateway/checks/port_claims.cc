@@ -1,7 +1,5 @@
 #include "gateway/checks/port_claims.h"
 
-#include <absl/container/flat_hash_map.h>
-
 #include <algorithm>
 #include <span>
 #include <utility>
@@ -21,6 +19,10 @@ struct Claim {
   bool resolved = false;  // its host name leads to the address
   int round = 0;          // the same for claims that were made together
 };
+
+std::pair<std::string_view, int> port_of(const conclave::Instance& one) {
+  return {one.address == "localhost" ? std::string_view("127.0.0.1") : one.address, one.port};
+}
 
 // A check with a path or virtual host of its own is trusted to fail on another service.
 bool has_own_check(const Definition& old, const Definition& newer) {
@@ -52,16 +54,7 @@ bool competes(const Claim& own, const Claim& other, bool users) {
          (host_of(old) == host_of(*other.definition) || !probe::is_local_host(old.instance.address));
 }
 
-// An instance of the same service has the port only while it is registered, or the service could be left with none.
-bool stays_taken(const Definition& old, const Catalog& catalog) {
-  const conclave::Instance taker = old.port.taker();
-  return old.port.is_taken() &&
-         (taker.service != old.instance.service || catalog.definitions()->find(taker) != nullptr ||
-          catalog.find_instance(taker) != nullptr);
-}
-
-PortUse judge(const Claim& own, std::span<const Claim> newest, bool users) {
-  PortUse use{own.definition->port.shared_with};
+PortUse judge(const Claim& own, PortUse use, std::span<const Claim> newest, bool users) {
   for (const Claim& other : newest) {
     const conclave::Instance& rival = *other.instance;
     const Definition* defined = other.definition;
@@ -79,13 +72,13 @@ PortUse judge(const Claim& own, std::span<const Claim> newest, bool users) {
 
 }  // namespace
 
-std::vector<PortChange> find_port_changes(const Catalog& catalog, bool users) {
+PortChanges find_port_changes(const Catalog& catalog, bool users) {
   absl::flat_hash_map<std::pair<std::string_view, int>, std::vector<Claim>> ports;
   for (const auto& [service, definitions] : catalog.definitions()->services) {
     for (const auto& definition : definitions) {
       const conclave::Instance& instance = definition->instance;
       const std::int64_t at_ms = std::max({definition->registered_ms, instance.started_ms, std::int64_t{0}});
-      ports[{instance.address, instance.port}].push_back({&instance, definition.get(), at_ms});
+      ports[port_of(instance)].push_back({&instance, definition.get(), at_ms});
       if (definition->checks.active.empty()) continue;
       for (const std::string& address : definition->checks.active.front().addresses)
         ports[{address, instance.port}].push_back({&instance, definition.get(), at_ms, true});
@@ -93,22 +86,27 @@ std::vector<PortChange> find_port_changes(const Catalog& catalog, bool users) {
   }
   for (const Service& service : catalog.services()) {
     for (const conclave::Instance& instance : service.list->instances) {
-      const auto port = ports.find({instance.address, instance.port});
+      const auto port = ports.find(port_of(instance));
       if (port != ports.end() && instance.start != kGatewayStart && instance.started_ms > 0)
         port->second.push_back({&instance, nullptr, instance.started_ms});
     }
   }
-  std::vector<PortChange> changes;
+  PortChanges changes;  // a host name has several claims
   for (auto& [port, claims] : ports) {
     std::ranges::stable_sort(claims, std::greater(), &Claim::at_ms);
     for (std::size_t i = 1; i < claims.size(); ++i)
       claims[i].round = claims[i - 1].round + (claims[i - 1].at_ms - claims[i].at_ms > kTogetherMs ? 1 : 0);
     for (const Claim& claim : claims) {
-      if (claim.definition == nullptr || stays_taken(*claim.definition, catalog)) continue;
-      PortUse use = judge(claim, {claims.data(), std::min(claims.size(), kComparedMax + 1)}, users);
-      if (use != claim.definition->port) changes.push_back({claim.definition, std::move(use)});
+      if (claim.definition == nullptr) continue;
+      // An instance of the same service has the port only while it is there, or the service could be left with none.
+      const PortUse& known = claim.definition->port;
+      if (known.is_taken() && known.taker_service() != claim.instance->service) continue;
+      PortUse& use = changes.try_emplace(claim.definition, PortUse{known.shared_with}).first->second;
+      if (!use.is_taken())
+        use = judge(claim, use, std::span(claims).first(std::min(claims.size(), kComparedMax + 1)), users);
     }
   }
+  absl::erase_if(changes, [](const auto& change) { return change.first->port == change.second; });
   return changes;
 }
 

@@ -1,19 +1,16 @@
 // An address and port belong to their newest registration.
 #pragma once
 
-#include <vector>
+#include <absl/container/flat_hash_map.h>
 
 #include "gateway/view/catalog.h"
 
 namespace gateway {
 
-// A change that a definition needs. It points into the catalog.
-struct PortChange {
-  const StoredDefinition* definition = nullptr;
-  PortUse use = {};
-};
+// The definitions that need another PortUse. They belong to the catalog.
+using PortChanges = absl::flat_hash_map<const StoredDefinition*, PortUse>;
 
 // A pure function. With `users`, a registration affects only the instances of its own user.
-std::vector<PortChange> find_port_changes(const Catalog& catalog, bool users);
+PortChanges find_port_changes(const Catalog& catalog, bool users);
 
 }  // namespace gateway

@@ -48,29 +48,26 @@ Prober::Prober(conclave::Client client, const ServiceView& services, ProberSite 
       thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
 void Prober::accept(const std::string& address, Checks& checks) const {
-  for (ActiveCheck& check : checks.active) {
-    require_allowed(address, check);
-    check.gateway_host = site_.host;
-    check.networks = site_.networks.text();
-  }
-  if (!checks.active.empty()) require_result_permission(client_);
-}
-
-void Prober::require_allowed(const std::string& address, const ActiveCheck& check) const {
+  if (checks.active.empty()) return;
   if (site_.networks.empty())
     refuse(
         Code::kInvalidArgument,
         "HTTP, TCP and GRPC checks are off; start the gateway with --check-networks, or use a TTL check (with Spring, "
         "set spring.cloud.consul.discovery.heartbeat.enabled=true)");
-  // Consul's agent runs beside the instance, so localhost means the instance's host.
-  const std::string host = probe::validate(check.target).or_throw();
-  if (!probe::is_local_host(host) && !probe::is_same_host(host, address))
-    refuse(Code::kInvalidArgument, "the check's host " + excerpt(host) + " must be the instance's Address, " +
-                                       excerpt(address) +
-                                       ", because the gateway probes only that address, within its --check-networks");
+  for (ActiveCheck& check : checks.active) {
+    // Consul's agent runs beside the instance, so localhost means the instance's host.
+    const std::string host = probe::validate(check.target).or_throw();
+    if (!probe::is_local_host(host) && !probe::is_same_host(host, address))
+      refuse(Code::kInvalidArgument, "the check's host " + excerpt(host) + " must be the instance's Address, " +
+                                         excerpt(address) +
+                                         ", because the gateway probes only that address, within its --check-networks");
+    check.gateway_host = site_.host;
+    check.networks = site_.networks.text();
+  }
   if (probe::is_ip_address(address) && !site_.networks.allows(address))
     refuse(Code::kInvalidArgument, "cannot check " + excerpt(address) +
                                        ": the address is outside the gateway's --check-networks, or link-local");
+  require_result_permission(client_);
 }
 
 void Prober::run(const std::stop_token& stop) {
@@ -195,15 +192,31 @@ void Prober::review(const std::shared_ptr<const Catalog>& catalog, const std::st
   const TimePoint now = std::chrono::steady_clock::now();
   if (revising_ != 0 || now < next_review_.load()) return;
   const bool users = has_users_();
-  const auto changes =
-      catalog == settled_[users].lock() ? std::vector<PortChange>() : find_port_changes(*catalog, users);
+  const auto changes = catalog == settled_[users].lock() ? PortChanges() : find_port_changes(*catalog, users);
   if (changes.empty()) settled_[users] = catalog;
   next_review_ = now + 2 * kScheduleTick + 5 * (std::chrono::steady_clock::now() - now);  // at most a fifth of a core
-  for (const PortChange& change : changes) {
-    revise({catalog, change.definition}, [use = change.use](StoredDefinition& stored) {
+  for (const auto& [definition, use] : changes) {
+    revise({catalog, definition}, [use](StoredDefinition& stored) {
+      for (ActiveCheck& check : stored.checks.active) {  // the other instance may have passed them
+        if (stored.port.is_taken() && !use.is_taken() && check.failing_since_ms == 0)
+          check.health = NamedCheck().health;
+      }
       stored.port = use;
       return Effect{Effect::Kind::kChanged, use.is_taken() ? "is critical: " + use.health().reason : ""};
     });
+  }
+  // Without heartbeats, nothing else would copy a changed override into the record.
+  const auto steering = [](const conclave::Instance& of) { return std::tuple(of.draining, of.weight, of.usable()); };
+  const auto before = std::exchange(reviewed_, catalog);
+  for (const Service& service : catalog->services()) {
+    if (before && service.index <= before->index()) continue;
+    for (const conclave::Instance& listed : service.list->instances) {
+      const conclave::Instance* old = before ? before->find_instance(listed) : nullptr;
+      const StoredDefinition* definition = catalog->definitions()->find(listed);
+      if (definition != nullptr && !definition->checks.ttl &&
+          steering(old != nullptr ? *old : definition->instance) != steering(listed))
+        revise({catalog, definition}, [](StoredDefinition& /*stored*/) { return Effect{}; });
+    }
   }
   const serve::MutexLock lock(mutex_);
   for (const auto& [key, job] : jobs_) {

@@ -49,7 +49,6 @@ class Prober {
   };
   using SharedJob = std::shared_ptr<Job>;
 
-  void require_allowed(const std::string& address, const ActiveCheck& check) const;
   void run(const std::stop_token& stop);
   void assign(const DefinitionTable& table, const Roster& roster, bool roster_changed);
   void start_due(const std::string& own_key);
@@ -72,6 +71,7 @@ class Prober {
   std::atomic<TimePoint> next_review_{};
   std::atomic<std::size_t> revising_ = 0;                // writes of the last review
   std::array<std::weak_ptr<const Catalog>, 2> settled_;  // its ports need no change; by has_users_(), for thread_
+  std::shared_ptr<const Catalog> reviewed_;              // for thread_
   absl::Mutex mutex_;
   std::map<std::pair<std::string, std::string>, SharedJob> jobs_ ABSL_GUARDED_BY(mutex_);  // by key and CheckID
   std::size_t in_flight_ ABSL_GUARDED_BY(mutex_) = 0;

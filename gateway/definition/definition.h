@@ -69,13 +69,11 @@ struct PortUse {
 
   bool operator==(const PortUse&) const = default;
   bool is_taken() const { return !taken_by.empty(); }
-  conclave::Instance taker() const {
-    return {.id = taken_by.substr(taken_by.find('/') + 1), .service = taken_by.substr(0, taken_by.find('/'))};
-  }
+  std::string taker_service() const { return taken_by.substr(0, taken_by.find('/')); }
   void release() { *this = {shared_with}; }
   conclave::Health health() const {
-    return conclave::Health::critical("the newer instance " + taken_by +
-                                      " has the address and port; to share them, register both again together");
+    return conclave::Health::critical(
+        taken_by + " registered this address and port later; if this instance still runs there, register it again");
   }
 };
 

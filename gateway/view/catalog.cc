@@ -33,7 +33,7 @@ bool is_same_registration(const conclave::Instance& a, const conclave::Instance&
 
 }  // namespace
 
-const Definition* DefinitionTable::find(const conclave::Instance& named) const {
+const StoredDefinition* DefinitionTable::find(const conclave::Instance& named) const {
   const auto service = services.find(named.service);
   if (service == services.end()) return nullptr;
   const auto found = std::ranges::lower_bound(service->second, named.id, {}, id_of);

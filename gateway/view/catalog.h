@@ -33,7 +33,7 @@ struct DefinitionTable {
   conclave::Revision settled{};  // the record of a definition that was created later may not have arrived yet
 
   static const std::string& id_of(const Definitions::value_type& definition) { return definition->instance.id; }
-  const Definition* find(const conclave::Instance& named) const;  // or null
+  const StoredDefinition* find(const conclave::Instance& named) const;  // or null
 };
 
 struct Service {

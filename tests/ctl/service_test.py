@@ -94,7 +94,7 @@ class Service(ClusterTest):
         record = self.ctl.json("get", "/services/early/a")["kvs"]
         address = f"127.0.0.1:{reserve_port()}"
         process = self.start_waiting("early", address, "read line; exit 3", "--id=a")
-        self.assertIn(f"{address} accepted no connection", process.communicate(b"\n", TIMEOUT)[1].decode())
+        self.assertIn(f"while waiting for {address}", process.communicate(b"\n", TIMEOUT)[1].decode())
         self.assertEqual((process.returncode, self.ctl.json("get", "/services/early/a")["kvs"]), (3, record))
 
     def test_sigterm_ends_the_wait_and_reaches_the_command_without_a_drain(self):
@@ -115,7 +115,7 @@ class Service(ClusterTest):
         with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_connection(full.getsockname()):
             result = self.ctl.run("service", "register", "full", f"127.0.0.1:{full.getsockname()[1]}", "--check-timeout=1h",
                                   "--", "sh", "-c", "sleep 0.2; exit 3", code=3)
-        self.assertIn("accepted no connection", result.stderr)
+        self.assertIn("while waiting for", result.stderr)
         self.assertNotIn("cannot deregister", result.stderr)
 
     def test_overrides_and_watch(self):

@@ -340,6 +340,7 @@ class Results(ChecksTest):
         moved, port = f"a@{new}@{socket.gethostname()}", self.backend.server_port
         for path in ("maintenance/a?enable=true", "deregister/a"):
             self.put(f"/v1/agent/service/{path}", None, 409, f'"web/a" at "{old}:{port}" and "web/{moved}" at "{new}:{port}"')
+        self.assertIn(moved, self.ctl.run("service", "drain", "web", "a").stderr)
         self.expect_passing(moved)
         self.put(f"/v1/agent/service/maintenance/{moved}?enable=true")
         self.expect_passing()

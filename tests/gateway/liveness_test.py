@@ -89,10 +89,10 @@ class AddressReuse(Fleet):
         self.listen(A)
         self.announce("billing", A, Interval="1h")
         self.expect_dns(shop=[], billing=[A])
-        self.expect("shop-8080", "critical", "billing/billing-8080 has the address and port")
+        self.expect("shop-8080", "critical", "billing/billing-8080 registered this address and port later")
         self.assertEqual(self.addresses("shop"), [])
         self.assertIn("critical", self.ctl("get", "/services/shop/shop-8080"))
-        until(lambda: "billing/billing-8080 has the address and port" in self.gateway.log())
+        until(lambda: "billing/billing-8080 registered this address and port later" in self.gateway.log())
 
     def test_an_instance_stays_registered_and_critical_until_it_registers_again(self):
         self.start()
@@ -123,15 +123,22 @@ class AddressReuse(Fleet):
             self.announce(newer, A, Interval="1h")
             self.expect_dns(**{newer: [A], older: []})
 
-    def test_an_instance_of_the_same_service_has_the_port_only_while_it_is_registered(self):
+    def test_an_instance_of_the_same_service_has_the_port_only_while_it_is_there(self):
         self.start()
-        self.listen(A)
-        self.announce("web", A, "old")
+        process = self.listen(A)
+        self.announce("web", A, "old", Interval="1h")
+        self.expect_passing("old")
         self.later()
         self.announce("web", A, "new")
         self.expect("old", "critical", "web/new")
+        self.put(REGISTER, {"Name": "web", "ID": "new", "Address": A, "Port": 80}, source=A)
+        self.expect_passing("old", "new")
+        self.later()
+        self.announce("web", A, "new")
+        self.expect("old", "critical", "web/new")
+        process.server_close()
         self.put("/v1/agent/service/deregister/new", source=A)
-        self.expect_passing("old")
+        self.expect("old", "critical", "connect")
 
     def test_expiry_protection_keeps_no_address_that_another_service_has_taken(self):
         self.start("--expiry-protection=1h")
@@ -144,11 +151,16 @@ class AddressReuse(Fleet):
 
     def test_each_host_has_its_own_loopback_addresses(self):
         gateways = {host: self.start(f"--advertise-address={host}") for host in (A, B)}
-        for service, host in (("first", A), ("replaced", B), ("last", B)):
+        for service, host, address in (("first", A, "127.0.0.1"), ("replaced", B, "localhost"), ("last", B, "127.0.0.1")):
             self.gateway = gateways[host]
             self.later()
-            self.put(REGISTER, {"Name": service, "Address": "127.0.0.1", "Port": 80})
-        self.expect_dns(replaced=[], first=["127.0.0.1"], last=["127.0.0.1"])
+            self.put(REGISTER, {"Name": service, "Address": address, "Port": 80})
+        until(lambda: [self.addresses(service) for service in ("first", "replaced", "last")] == [["127.0.0.1"], [], ["127.0.0.1"]])
+
+    def test_a_program_that_cannot_bind_the_port_does_not_take_it(self):
+        self.listen(A)
+        result = self.ctl.run("service", "register", "late", f"{A}:{self.port}", "--", "sh", "-c", "sleep 0.3; exit 3", code=3)
+        self.assertIn("ended before the instance was registered", result.stderr)
 
     def test_a_newcomer_at_the_address_of_a_host_name(self):
         self.start()

@@ -60,6 +60,18 @@ class Succession(GatewayTest):
         until(lambda: self.listed("web") + self.listed("renamed") == [("web", OLD, "passing")])
         self.assertEqual([self.send(host, "service/deregister/web") for host in (NEW, OLD)], [409, 200])
 
+    def test_maintenance_outlasts_a_change_of_address_on_one_host(self):
+        self.assertEqual([self.register(OLD, "kept", Check=TTL), self.send(OLD, "service/maintenance/kept?enable=true"),
+                          self.register(OLD, "kept", Check=TTL, Address="kept.test")], [200] * 3)
+        self.assertEqual((self.listed("kept?consistent"), self.listed("kept?passing")), ([("kept", "kept.test", "passing")], []))
+
+    def test_a_record_without_heartbeats_follows_its_override(self):
+        self.assertEqual(self.register(OLD, "steered"), 200)
+        self.ctl("put", "/service-overrides/steered/steered", '{"draining": true}')
+        until(lambda: '"override":{"draining":true}' in self.ctl("get", "/services/steered/steered"))
+        self.ctl("del", "/service-overrides/steered/steered")
+        until(lambda: '"Addr"' in self.ctl("get", "/services/steered/steered"))
+
     def test_an_expired_instance_is_critical_until_it_is_deregistered(self):
         get, critical = self.gateway.get, [("crashed", OLD, "critical")]
         self.register(OLD, "crashed", Tags=["blue"], Check=TTL | {"TTL": "3s"})

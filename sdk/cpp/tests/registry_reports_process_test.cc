@@ -85,6 +85,18 @@ TEST_F(OverrideCopy, IsKeptByARegistryThatMayNotReadOverrides) {
   EXPECT_TRUE(shows(view_, false, 9));
 }
 
+TEST_F(OverrideCopy, IsInTheLastRecordOfARegistration) {  // a displaced instance adopts it from there
+  Registry registry(user("app", AuthAccess::kReadWrite));
+  auto self = registry.add(pay()).or_throw();
+  self.wait_ready({.timeout = 30s}).or_throw();
+  admin_.set_draining("pay", "a", true).or_throw();
+  self.set_weight(7, {.timeout = 30s}).or_throw();
+  registry.close({.timeout = 30s}).or_throw();
+  const Revision deleted = auth_.root.range({.key = kRecord}).or_throw().revision;
+  const auto last = auth_.root.range({.key = kRecord, .revision = Revision{number(deleted) - 1}}).or_throw();
+  EXPECT_NE(last.kvs.at(0).value.find(R"("override":{"draining":true})"), std::string::npos);
+}
+
 TEST_F(OverrideCopy, IsWrittenForAGatewayAndKeepsTheLease) {
   const LeaseId lease = grant_lease(auth_.root, 3600s).or_throw().id;
   (void)auth_.root.put(kRecord, gateway_record(), {.lease = lease}).or_throw();

@@ -200,7 +200,7 @@ std::optional<LeasedKey::Value> RegistrationCore::last_value() {
   const MutexGuard lock(mutex_);
   mark_draining();
   if (progress_.stored_version >= draining_since_) return std::nullopt;
-  return Value{encode_record(record_), version_};
+  return Value{encode_record(record_, override_), version_};
 }
 
 // Without permission for the override, the registration keeps the copy that a ServiceAdmin has put into the record.

@@ -27,19 +27,17 @@ std::string default_id() {
 
 Instance new_instance(const ServiceOptions& options) {
   const auto now = internal::platform().wall_time().time_since_epoch();
-  Instance instance;
-  instance.id = options.id;
-  instance.service = options.service;
-  instance.address = options.address;
-  instance.port = options.port;
-  instance.version = options.version;
-  instance.zone = options.zone;
-  instance.weight = options.weight;
-  instance.metadata = options.metadata;
-  instance.tags = options.tags;
-  instance.start = internal::random_hex(16);
-  instance.started_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
-  return instance;
+  return {.id = options.id,
+          .service = options.service,
+          .address = options.address,
+          .port = options.port,
+          .version = options.version,
+          .zone = options.zone,
+          .weight = options.weight,
+          .metadata = options.metadata,
+          .start = internal::random_hex(16),
+          .started_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count(),
+          .tags = options.tags};
 }
 
 Status check(const ServiceOptions& options, const Instance& instance) {

@@ -11,6 +11,7 @@
 #include "conclave/range_pager.h"
 #include "discovery/record.h"
 #include "discovery/service_tables.h"
+#include "discovery/validation.h"
 #include "runtime/host.h"
 #include "runtime/retry.h"
 
@@ -71,13 +72,6 @@ Result<RegistryListing> read_service_scope(const Client& client, const std::stri
   return listing;
 }
 
-Status check_service_name(std::string_view name) {
-  if (internal::valid_name(name)) return {};
-  return fail(
-      Code::kInvalidArgument,
-      "a service name has 1 to 128 letters, digits, dots, dashes or underscores, and starts with a letter or digit");
-}
-
 // Updates a record's copy of its override, because the owner may be stalled, idle or without permission. It leaves a
 // record alone that encode_record() cannot reproduce. drain_warning() reports a failure.
 void copy_override(const Client& client, const std::string& registry, const std::string& record_key,
@@ -104,7 +98,7 @@ void copy_override(const Client& client, const std::string& registry, const std:
 Status set_override_field(const Client& client, const std::string& registry, std::string_view service,
                           std::string_view id, const std::string& field, const internal::Json& value,
                           const CallOptions& call) {
-  if (auto valid = check_service_name(service); !valid) return valid;
+  if (auto valid = internal::check_record_name("service", std::string(service)); !valid) return valid;
   const std::string key = internal::override_prefix(service, registry) + std::string(id);
   const std::string record_key = internal::service_prefix(service, registry) + std::string(id);
   const auto record = client.get(record_key, {.call = call});
@@ -157,14 +151,16 @@ Result<RegistryListing> ServiceAdmin::listing(const CallOptions& call) const {
 }
 
 Result<ServiceInstances> ServiceAdmin::service(std::string_view name, const CallOptions& call) const {
-  if (auto valid = check_service_name(name); !valid) return fail(std::move(valid.error()));
+  if (auto valid = internal::check_record_name("service", std::string(name)); !valid)
+    return fail(std::move(valid.error()));
   auto found = read_service_scope(client_, prefix_, std::string(name) + "/", call);
   if (!found) return fail(std::move(found.error()));
   return found->services.empty() ? ServiceInstances{.name = std::string(name)} : std::move(found->services.front());
 }
 
 Result<std::vector<StoredOverride>> ServiceAdmin::overrides(std::string_view service, const CallOptions& call) const {
-  if (auto valid = check_service_name(service); !valid && !service.empty()) return fail(std::move(valid.error()));
+  if (auto valid = internal::check_record_name("service", std::string(service)); !valid && !service.empty())
+    return fail(std::move(valid.error()));
   const std::string root = internal::overrides_root(prefix_);
   const std::string scope = service.empty() ? "" : std::string(service) + "/";
   Revision revision{};
@@ -188,7 +184,7 @@ Status ServiceAdmin::remove_override(std::string_view service, std::string_view 
 
 std::optional<std::string> ServiceAdmin::restart_warning(std::string_view id) {
   if (!internal::is_default_instance_id(id)) return std::nullopt;
-  return "the ID is generated, so the override no longer applies once the instance restarts; register it with a "
+  return "the ID looks generated, so the override no longer applies once the instance restarts; register it with a "
          "fixed ID to keep overrides";
 }
 
@@ -211,6 +207,11 @@ std::optional<std::string> ServiceAdmin::drain_warning(std::string_view service,
   constexpr std::chrono::milliseconds kPoll{25};
   const std::string key = internal::service_prefix(service, prefix_) + std::string(id);
   const std::string override_key = internal::override_prefix(service, prefix_) + std::string(id);
+  // A gateway lists an instance that has moved, or a replica, as ID@HOST.
+  if (const auto moved = client_.range({.key = key + "@", .prefix = true, .limit = 1, .call = call});
+      moved && !moved->kvs.empty())
+    return "the override does not apply to " + internal::printable_excerpt(moved->kvs[0].key) +
+           ", which registered with the same ID";
   const auto deadline = internal::after(grace);
   while (true) {
     const auto stored = client_.get(key, {.call = call});
