@@ -1,7 +1,6 @@
 // Follows the state of the gateway, and reports it in the log and on the health and metrics routes.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>

@@ -49,6 +49,9 @@ TEST(Displacement, EndsWhenTheNewerInstanceLeaves) {
       EXPECT_EQ(stored(client).mod_revision, revision);
       EXPECT_EQ(first.self.state(), State::kDisplaced);
       EXPECT_EQ(first.self.set_weight(7).error().code, Code::kAborted);
+      const conclave::Error waited = first.self.wait_ready({.timeout = 1s}).error();
+      EXPECT_EQ(waited.code, Code::kAborted);
+      EXPECT_NE(waited.message.find("newer instance"), std::string::npos);
 
       ASSERT_TRUE(round == 0 ? second.self.close() : second.registry.close());
       sim.scheduler.run_for(2s);

@@ -1,7 +1,6 @@
 // From single answers of a health check to the level that is published: it changes only after several answers in a row.
 #pragma once
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 

@@ -59,11 +59,6 @@ RegistrationState RegistrationCore::state() const {
   return progress_.state;
 }
 
-bool RegistrationCore::is_final() const {
-  const MutexGuard lock(mutex_);
-  return progress_.is_final();
-}
-
 bool RegistrationCore::is_leaving() const {
   const MutexGuard lock(mutex_);
   return removing_ || progress_.is_final();
@@ -125,7 +120,7 @@ Task<Status> RegistrationCore::drain(DrainOptions options) {
   co_await wait_for_idle(options, grace_over);
 
   begin_removal();
-  const auto removed = [this] { return is_final(); };
+  const auto removed = [this] { return progress().is_final(); };
   const Status waited = co_await wait_until(*core_, changed_, removed, Limit(options.call, core_->call_timeout()));
   const Progress now = progress();
   if (waited) co_return now.displaced.empty() ? Status() : fail(Code::kAborted, now.displaced);

@@ -30,7 +30,6 @@ class RegistrationCore final : public LeasedKey, public std::enable_shared_from_
   Core& core() const { return *core_; }
   const std::string& id() const { return id_; }
   RegistrationState state() const CONCLAVE_EXCLUDES(mutex_);
-  bool is_final() const CONCLAVE_EXCLUDES(mutex_);
   bool is_leaving() const CONCLAVE_EXCLUDES(mutex_);  // or final
   OwnOverride& own_override() const { return *own_override_; }
 

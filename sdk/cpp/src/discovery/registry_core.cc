@@ -49,7 +49,7 @@ RegistryCore::RegistryCore(std::shared_ptr<Core> core, std::chrono::seconds ttl)
 
 Status RegistryCore::check_room(const std::string& key) {
   if (ended_) return fail(Code::kFailedPrecondition, "the registry is closed");
-  std::erase_if(registrations_, [](const RegistrationPtr& registration) { return registration->is_final(); });
+  std::erase_if(registrations_, [](const RegistrationPtr& one) { return one->state() == RegistrationState::kGone; });
   if (registrations_.size() >= kRegistrationsMax)
     return fail(Code::kResourceExhausted,
                 "at most " + std::to_string(kRegistrationsMax) + " registrations are allowed in one registry");

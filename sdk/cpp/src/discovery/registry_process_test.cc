@@ -173,32 +173,6 @@ TEST(Registry, PutsBackWhatWasDeletedOrOverwritten) {
   EXPECT_EQ(stored(client, "fixed")->id, "fixed");
 }
 
-TEST(Registry, TheNewestStartWinsAndTheOlderDoesNotFightBack) {
-  TestServer server;
-  const Client client = server.client();
-  const Client other = server.client();
-  Registry old_registry{client};
-  Registry new_registry{other};
-  Told told;
-  auto options = orders("same");
-  options.on_state = told.listener();
-  auto old_one = old_registry.add(std::move(options)).or_throw();
-  old_one.wait_ready({.timeout = 5s}).or_throw();
-  std::this_thread::sleep_for(2ms);  // a later started_ms
-  auto new_one = new_registry.add(orders("same")).or_throw();
-  new_one.wait_ready({.timeout = 5s}).or_throw();
-  ASSERT_TRUE(told.wait_for(RegistrationState::kDisplaced));
-  EXPECT_NE(told.why().find("newer instance"), std::string::npos);
-  EXPECT_EQ(old_one.state(), RegistrationState::kDisplaced);
-  EXPECT_EQ(old_one.wait_ready({.timeout = 1s}).error().code, Code::kAborted);
-  EXPECT_EQ(old_one.drain({.grace = 0ms}).error().code, Code::kAborted);
-  EXPECT_EQ(new_one.state(), RegistrationState::kRegistered);
-  { auto leaving = std::move(old_one); }
-  const auto now = stored(client, "same");
-  ASSERT_TRUE(now.has_value());  // the older one's end did not take the newer one's key
-  EXPECT_FALSE(now->draining);
-}
-
 TEST(Registry, HealthFallsAndRises) {
   TestServer server;
   const Client client = server.client();
