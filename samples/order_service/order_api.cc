@@ -156,7 +156,7 @@ void OrderApi::lock_order(const std::shared_ptr<Job>& job, const pplx::task<valu
 
   const conclave::Mutex mutex{session_, "locks/orders/" + job->id};
   const conclave::CallOptions call{.timeout = limits.lock_timeout, .stop = stopping_.get_token()};
-  conclave::lock_async(mutex, call, [this, job](conclave::Result<conclave::Lock> lock) {
+  conclave::nonblocking::lock(mutex, call, [this, job](conclave::Result<conclave::Lock> lock) {
     if (!lock) return reply_error(job->request, status_codes::ServiceUnavailable, lock.error().message);
     job->lock = std::move(*lock);
     pplx::create_task([this, job] {  // the SDK's callbacks run one at a time, so the work moves to the pool

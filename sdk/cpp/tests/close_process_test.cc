@@ -107,7 +107,7 @@ TEST_F(ClosingClient, EndsAnObjectThatIsConstructedAfterTheCheck) {
 TEST_F(ClosingClient, EndsAWatchThatAnAsynchronousCallbackWaitsFor) {
   std::promise<void> opened;
   std::promise<std::optional<Code>> ended;
-  put_async(client_, "other", "value", {}, [&](const Result<PutResult>&) {
+  nonblocking::put(client_, "other", "value", {}, [&](const Result<PutResult>&) {
     Watch watch = Watch::open(client_, {.key = "key"}).or_throw();
     opened.set_value();
     ended.set_value(code_of(watch.next(wait_long())));
@@ -120,7 +120,7 @@ TEST_F(ClosingClient, EndsAWatchThatAnAsynchronousCallbackWaitsFor) {
 TEST_F(ClosingClient, EndsACallAndARegistrationThatAnAsynchronousCallbackWaitsFor) {
   std::promise<void> waiting;
   std::promise<std::vector<std::optional<Code>>> ended;
-  put_async(client_, "other", "value", {}, [&](const Result<PutResult>&) {
+  nonblocking::put(client_, "other", "value", {}, [&](const Result<PutResult>&) {
     server_.pause();
     Registry registry(client_);
     const Registration registration = registry.add(orders()).or_throw();
@@ -132,27 +132,6 @@ TEST_F(ClosingClient, EndsACallAndARegistrationThatAnAsynchronousCallbackWaitsFo
   (void)client_.close({.timeout = 0ms});
   EXPECT_EQ(ended.get_future().get(), std::vector<std::optional<Code>>(2, Code::kFailedPrecondition));
   server_.resume();
-}
-
-TEST_F(ClosingClient, StartsNoCallbackDuringOrAfterClose) {
-  std::atomic<int> callbacks{0};
-  ClientOptions options = server_.options();
-  options.callback_threads = 1;
-  Client client = Client::open(options).or_throw();
-  internal::Core& core = internal::Access::core(client);
-  const auto call_and_drain = [&] {
-    put_async(client, "key", "value", {}, [&callbacks](const Result<PutResult>&) { ++callbacks; });
-    std::promise<void> drained;
-    const auto queue = core.callback_queue("test");
-    queue->post([&drained] { drained.set_value(); });
-    drained.get_future().wait();
-  };
-  (void)get_async(client, "key").get().or_throw();
-  core.on_close(call_and_drain);
-  client.close().or_throw();
-  EXPECT_EQ(callbacks, 0);
-  call_and_drain();
-  EXPECT_EQ(callbacks, 0);
 }
 
 TEST_F(ClosingClient, EndsTheWaitForAValidConfiguration) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <concepts>
+#include <cstdint>
 #include <memory>
 #include <type_traits>
 #include <utility>
@@ -13,7 +14,8 @@ inline namespace v1 {
 
 namespace internal {
 // Where the client calls a Completion. The SDK's own handlers may choose the rules of complete_inline() for themselves.
-enum class RunsOn : bool { kClientDefault, kCompletingThread };
+// kFuture does so too, and the call is not counted as pending, because the application holds its future.
+enum class RunsOn : std::uint8_t { kClientDefault, kCompletingThread, kFuture };
 }  // namespace internal
 
 // Owns a function that takes a Result<T>. Unlike std::function, it accepts functions that can only be moved.

@@ -1,24 +1,20 @@
 #include <gtest/gtest.h>
 
-#include <atomic>
 #include <chrono>
 #include <fstream>
 #include <future>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
-#include "client/calls/call_limiter.h"
+#include "client/calls/admission.h"
 #include "conclave/async.h"
 #include "support/test_server.h"
-#include "support/test_wait.h"
 
 namespace conclave::async_test {
 namespace {
 
 using namespace std::chrono_literals;
-using testing::eventually;
 using testing::TestServer;
 
 int threads_of_this_process() {
@@ -29,7 +25,7 @@ int threads_of_this_process() {
 }
 
 TEST(Async, NeedsNoThreadForEachCall) {
-  constexpr int kCalls = 3 * static_cast<int>(internal::kAsyncCallsMax);
+  constexpr int kCalls = 3 * static_cast<int>(internal::kApplicationCalls.slots);
   TestServer server;
   const Client client = server.client();
   (void)client.put("k", "v").or_throw();
@@ -48,26 +44,17 @@ TEST(Async, NeedsNoThreadForEachCall) {
   EXPECT_TRUE(std::move(done).or_throw().succeeded);
 }
 
-TEST(Async, CallsBackOneAtATimeOnAnotherThread) {
-  constexpr int kCalls = 200;
+TEST(Async, FuturesAreNotLimitedLikeHandlers) {
   TestServer server;
   const Client client = server.client();
-  std::atomic<int> called{0};
-  std::atomic<int> inside{0};
-  const auto caller = std::this_thread::get_id();
-  for (int i = 0; i < kCalls; ++i) {
-    put_async(client, "a/" + std::to_string(i), "v", {.call = {.timeout = 60s}}, [&](const Result<PutResult>& stored) {
-      EXPECT_EQ(inside.fetch_add(1), 0);
-      EXPECT_TRUE(stored);
-      EXPECT_NE(std::this_thread::get_id(), caller);
-      inside.fetch_sub(1);
-      ++called;
-    });
-  }
-  EXPECT_TRUE(eventually([&] { return called == kCalls; }, 60s));
-  std::promise<Code> refused;
-  get_async(client, "", {}, [&](const auto& found) { refused.set_value(found.error().code); });
-  EXPECT_EQ(refused.get_future().get(), Code::kInvalidArgument);
+  EXPECT_EQ(get_async(client, "").get().error().code, Code::kInvalidArgument);
+  server.pause();
+  std::stop_source stop;
+  std::vector<std::future<Result<std::optional<KeyValue>>>> gets(65536 + 1);
+  for (auto& get : gets) get = get_async(client, "k", {.call = {.timeout = 600s, .stop = stop.get_token()}});
+  stop.request_stop();
+  for (auto& get : gets) ASSERT_EQ(get.get().error().code, Code::kCancelled);
+  server.resume();
 }
 
 TEST(Async, AnswersWhatIsStoppedLateOrClosed) {
@@ -79,7 +66,7 @@ TEST(Async, AnswersWhatIsStoppedLateOrClosed) {
   std::vector<std::future<Result<std::optional<KeyValue>>>> stopped;
   std::vector<std::future<Result<std::optional<KeyValue>>>> closed;
   auto late = get_async(client, "k", {.call = {.timeout = 200ms}});
-  for (std::size_t i = 0; i < internal::kAsyncCallsMax; ++i) {  // more than can be under way
+  for (std::size_t i = 0; i < internal::kApplicationCalls.slots; ++i) {  // more than can be under way
     stopped.push_back(get_async(client, "k", {.call = {.timeout = 60s, .stop = stop.get_token()}}));
     closed.push_back(get_async(client, "k", {.call = {.timeout = 60s}}));
   }

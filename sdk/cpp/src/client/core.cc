@@ -239,7 +239,6 @@ Status Core::close(const CallOptions& call) {
   run(Closer::kImmediate);
   closing_.request_stop();
   run(Closer::kRunsApplicationCode);
-  legacy_callbacks_->discard();
   if (on_own_thread()) return {};
   const Limit limit(call, call_timeout_);
   const Limit release_limit = limit.until(after(kCloseWaitsForSettling));
@@ -272,7 +271,6 @@ void Core::shut_down() {
   connection_.end();
   call_queue_->close();
   log_queue_->close();
-  legacy_callbacks_->discard();
   callbacks_->stop();
   completions_->flush();
 }

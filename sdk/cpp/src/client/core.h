@@ -15,7 +15,6 @@
 #include <utility>
 
 #include "client/batch/batching.h"
-#include "client/calls/call_limiter.h"
 #include "client/calls/pending_call.h"
 #include "client/calls/request.h"
 #include "client/connection.h"
@@ -27,7 +26,6 @@
 #include "client/metrics.h"
 #include "client/pending_releases.h"
 #include "client/queue_floors.h"
-#include "client/throttle.h"
 #include "client/watch_starts.h"
 #include "codec/key_space.h"
 #include "conclave/call.h"
@@ -110,8 +108,8 @@ class Core : public std::enable_shared_from_this<Core> {
   QueueFloors& queue_floors() { return queue_floors_; }
   Denials& denials() { return denials_; }
   PendingReleases& releases() { return releases_; }
-  LocalQueue& turns() { return turns_; }  // see take_turn()
-  Throttle& lists() { return lists_; }
+  LocalQueue& turns() { return turns_; }                     // see take_turn()
+  LocalQueue& slots() { return slots_; }                     // see admit()
   Login* login() const { return login_.get(); }              // null without a user
   const Secrets* secrets() const { return secrets_.get(); }  // may be null
   RetryBudget& budget() { return budget_; }
@@ -137,19 +135,13 @@ class Core : public std::enable_shared_from_this<Core> {
   // Makes a call of the application and blocks. Its deadline is that of `call`, or call_timeout.
   Result<Reply> call(Result<Request> request, const CallOptions& call);
 
-  // Separate limiters, so that a backlog of key-value calls does not delay a recipe, and neither delays the SDK's own
-  // work, such as the release of a destroyed lock.
-  CallLimiter& application_calls() { return application_calls_; }
-  CallLimiter& task_calls(Driver driver) { return driver == Driver::kBackground ? background_calls_ : recipe_calls_; }
-
   Operations& operations() { return *operations_; }
   // Runs a task in the background. It must end once its waits fail because the client has ended.
   void spawn(Task<void> task) {
     operations_->start(
         std::move(task), [self = shared_from_this()] {}, Driver::kBackground);
   }
-  HandlerQueue& completions() { return *completions_; }            // each of them runs
-  HandlerQueue& legacy_callbacks() { return *legacy_callbacks_; }  // none runs after close()
+  HandlerQueue& completions() { return *completions_; }
   // Counts a call of conclave/nonblocking.h until the result is destroyed; kResourceExhausted above the limit.
   Result<std::shared_ptr<void>> admit_pending_call();
 
@@ -203,20 +195,15 @@ class Core : public std::enable_shared_from_this<Core> {
   WatchStarts watch_starts_;
   QueueFloors queue_floors_;
   WatchHubSlot watches_;
-  Throttle lists_{*this};
   PendingReleases releases_{*this};
   LocalQueue turns_;
-  CallLimiter application_calls_{*this};
-  CallLimiter recipe_calls_{*this};
-  CallLimiter background_calls_{*this};
+  LocalQueue slots_;
   Denials denials_;
   RetryBudget budget_;
   std::shared_ptr<CallbackPool> callbacks_;
   std::unique_ptr<CallbackQueue> log_queue_;
   std::unique_ptr<CallbackQueue> call_queue_;
   const std::shared_ptr<HandlerQueue> completions_ = std::make_shared<HandlerQueue>(callback_queue("completion"));
-  const std::shared_ptr<HandlerQueue> legacy_callbacks_ =
-      std::make_shared<HandlerQueue>(callback_queue("asynchronous call"));
   Connection connection_;
   const std::unique_ptr<MemberFollower> follower_;  // null unless follow_members is set
 

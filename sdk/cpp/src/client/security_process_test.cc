@@ -112,7 +112,7 @@ TEST(Ending, DISABLED_WhileThreadsCall) {
   }
   std::thread([client] {  // each with a connection of its own
     for (int i = 0; i < 10'000; ++i) {
-      put_async(client, "k", "v", {}, [](const auto&) {});
+      (void)put_async(client, "k", "v");
       std::this_thread::sleep_for(200us);
     }
   })

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "conclave/async.h"
+#include "conclave/nonblocking.h"
 #include "lock/claim.h"
 #include "support/test_server.h"
 #include "support/test_timeout.h"
@@ -67,11 +68,11 @@ TEST_F(LockAsync, CallbacksAndBlockingCallersExcludeEachOther) {
   };
   const auto shared = std::make_shared<Shared>();
   for (int i = 0; i < 40; ++i)
-    lock_async(Mutex(i % 2 == 0 ? one : two, "l"), {},
-               [shared, caller = std::this_thread::get_id()](Result<Lock> lock) {
-                 EXPECT_NE(std::this_thread::get_id(), caller);
-                 shared->use(std::move(lock));
-               });
+    nonblocking::lock(Mutex(i % 2 == 0 ? one : two, "l"), {},
+                      [shared, caller = std::this_thread::get_id()](Result<Lock> lock) {
+                        EXPECT_NE(std::this_thread::get_id(), caller);
+                        shared->use(std::move(lock));
+                      });
   for (int i = 0; i < 10; ++i) shared->use(Mutex(one, "l").lock());
   EXPECT_TRUE(testing::eventually([&] { return shared->done == 50; }, 60s));
 }

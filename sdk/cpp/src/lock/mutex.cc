@@ -4,8 +4,6 @@
 #include <utility>
 
 #include "client/calls/drivers.h"
-#include "client/calls/legacy_results.h"
-#include "conclave/async.h"
 #include "conclave/nonblocking.h"
 #include "conclave/semaphore.h"
 #include "conclave/shared_mutex.h"
@@ -58,22 +56,6 @@ void start_lock(const Claim& claim, const CallOptions& call, Completion<Lock> do
 
 void start_try_lock(const Claim& claim, const CallOptions& call, Completion<std::optional<Lock>> done) {
   start(claim.core(), claim.try_acquire<Lock>(call), std::move(done));
-}
-
-std::future<Result<Lock>> lock_into_future(const Claim& claim, const CallOptions& call) {
-  const internal::FutureResult<Lock> result;
-  auto future = result.future();
-  if (claim.core().closed()) {
-    result(fail(claim.core().why_closed()));
-  } else {
-    claim.core().operations().start(claim.acquire<Lock>(call), result);
-  }
-  return future;
-}
-
-void lock_into_callback(const Claim& claim, const CallOptions& call, Callback<Lock> done) {
-  if (claim.core().closed() || !done) return;
-  claim.core().operations().start(claim.acquire<Lock>(call), callback_unless_closed(claim.core(), std::move(done)));
 }
 
 }  // namespace
@@ -134,28 +116,12 @@ void nonblocking::try_lock(const Mutex& mutex, const CallOptions& call, Completi
   start_try_lock(Access::impl(mutex), call, std::move(done));
 }
 
-std::future<Result<Lock>> lock_async(const Mutex& mutex, CallOptions call) {
-  return lock_into_future(Access::impl(mutex), call);
-}
-
-void lock_async(const Mutex& mutex, CallOptions call, Callback<Lock> done) {
-  lock_into_callback(Access::impl(mutex), call, std::move(done));
-}
-
 void nonblocking::lock(const SharedMutex& mutex, const CallOptions& call, Completion<Lock> done) {
   start_lock(Access::impl(mutex).writer, call, std::move(done));
 }
 
 void nonblocking::try_lock(const SharedMutex& mutex, const CallOptions& call, Completion<std::optional<Lock>> done) {
   start_try_lock(Access::impl(mutex).writer, call, std::move(done));
-}
-
-std::future<Result<Lock>> lock_async(const SharedMutex& mutex, CallOptions call) {
-  return lock_into_future(Access::impl(mutex).writer, call);
-}
-
-void lock_async(const SharedMutex& mutex, CallOptions call, Callback<Lock> done) {
-  lock_into_callback(Access::impl(mutex).writer, call, std::move(done));
 }
 
 void nonblocking::lock_shared(const SharedMutex& mutex, const CallOptions& call, Completion<Lock> done) {
@@ -167,14 +133,6 @@ void nonblocking::try_lock_shared(const SharedMutex& mutex, const CallOptions& c
   start_try_lock(Access::impl(mutex).reader, call, std::move(done));
 }
 
-std::future<Result<Lock>> lock_shared_async(const SharedMutex& mutex, CallOptions call) {
-  return lock_into_future(Access::impl(mutex).reader, call);
-}
-
-void lock_shared_async(const SharedMutex& mutex, CallOptions call, Callback<Lock> done) {
-  lock_into_callback(Access::impl(mutex).reader, call, std::move(done));
-}
-
 void nonblocking::acquire(const Semaphore& semaphore, const CallOptions& call, Completion<Lock> done) {
   start_lock(Access::impl(semaphore), call, std::move(done));
 }
@@ -182,14 +140,6 @@ void nonblocking::acquire(const Semaphore& semaphore, const CallOptions& call, C
 void nonblocking::try_acquire(const Semaphore& semaphore, const CallOptions& call,
                               Completion<std::optional<Lock>> done) {
   start_try_lock(Access::impl(semaphore), call, std::move(done));
-}
-
-std::future<Result<Lock>> acquire_async(const Semaphore& semaphore, CallOptions call) {
-  return lock_into_future(Access::impl(semaphore), call);
-}
-
-void acquire_async(const Semaphore& semaphore, CallOptions call, Callback<Lock> done) {
-  lock_into_callback(Access::impl(semaphore), call, std::move(done));
 }
 
 void nonblocking::commit(const Lock& lock, Txn txn, const CallOptions& call, Completion<TxnResult> done) {

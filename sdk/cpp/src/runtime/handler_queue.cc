@@ -15,9 +15,8 @@ thread_local int bypassing_handlers = 0;
 void HandlerQueue::push(std::function<void()> handler) {
   {
     const MutexGuard lock(mutex_);
-    if (mode_ == Mode::kDiscard) return;
     waiting_.push_back(std::exchange(handler, nullptr));
-    if (mode_ == Mode::kCallbackThread) {
+    if (!flushed_) {
       if (!std::exchange(posted_, true)) queue_->post(weak_call(this, &HandlerQueue::run_next));
       return;
     }
@@ -42,20 +41,10 @@ void HandlerQueue::dispatch(bool bypass, std::function<void()> handler) {
 
 bool HandlerQueue::in_bypass() { return bypassing_handlers > 0; }
 
-void HandlerQueue::discard() {
-  std::deque<std::function<void()>> dropped;
-  {
-    const MutexGuard lock(mutex_);
-    mode_ = Mode::kDiscard;
-    dropped.swap(waiting_);
-  }
-  queue_->close();
-}
-
 void HandlerQueue::flush() {
   {
     const MutexGuard lock(mutex_);
-    mode_ = Mode::kInline;
+    flushed_ = true;
   }
   run_all();
 }
@@ -84,7 +73,7 @@ void HandlerQueue::after_handler() {
   {
     const MutexGuard lock(mutex_);
     running_ = false;
-    if (mode_ != Mode::kInline) {
+    if (!flushed_) {
       posted_ = !waiting_.empty();
       if (posted_) queue_->post(weak_call(this, &HandlerQueue::run_next));
       return;

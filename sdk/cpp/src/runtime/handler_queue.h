@@ -25,16 +25,11 @@ class HandlerQueue : public std::enable_shared_from_this<HandlerQueue> {
   // Whether the caller is a handler that has bypassed any queue. It must not wait for the SDK's threads or calls.
   static bool in_bypass();
 
-  // Call at most one of these two.
-  // Destroys the waiting handlers and all later ones. Waits for a running handler, except from inside it.
-  void discard() CONCLAVE_EXCLUDES(mutex_);
   // Once the callback threads have stopped, runs the waiting handlers in the calling thread, and later ones inside
   // push(). If a handler calls this, the others run when it returns.
   void flush() CONCLAVE_EXCLUDES(mutex_);
 
  private:
-  enum class Mode : std::uint8_t { kCallbackThread, kDiscard, kInline };
-
   void run_next() CONCLAVE_EXCLUDES(mutex_);
   void run_all() CONCLAVE_EXCLUDES(mutex_);
   void after_handler() CONCLAVE_EXCLUDES(mutex_);
@@ -44,7 +39,7 @@ class HandlerQueue : public std::enable_shared_from_this<HandlerQueue> {
   std::atomic<bool> bypass_{false};
   AnnotatedMutex mutex_;
   std::deque<std::function<void()>> waiting_ CONCLAVE_GUARDED_BY(mutex_);
-  Mode mode_ CONCLAVE_GUARDED_BY(mutex_) = Mode::kCallbackThread;
+  bool flushed_ CONCLAVE_GUARDED_BY(mutex_) = false;
   bool posted_ CONCLAVE_GUARDED_BY(mutex_) = false;  // run_next() is due or running
   bool running_ CONCLAVE_GUARDED_BY(mutex_) = false;
 };

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "client/calls/admission.h"
 #include "client/calls/kv_tasks.h"
 #include "client/calls/waits.h"
 #include "codec/codec.h"
@@ -132,7 +133,7 @@ void Follower::run(const Deferred& deferred) {
     watch->end(no_longer_followed());
   }
   for (const auto& watch : deferred.start) watch->start();
-  if (deferred.list) core_->lists().enter(weak_call(this, &Follower::send_list));
+  if (deferred.list) admit(*core_, kListCalls, Limit(), weak_call(this, &Follower::send_list));
 }
 
 void Follower::begin_listing(Deferred& deferred) {
@@ -168,7 +169,8 @@ Result<Request> Follower::list_request() const {
   return range_request(core_->keys(), range);
 }
 
-void Follower::send_list(Throttle::Pass pass) {
+void Follower::send_list(Result<Turn> slot) {
+  if (!slot) return;  // the client has ended
   const std::uint64_t epoch = core_->history().epoch();
   Result<Request> request;
   bool of_past = false;
@@ -182,7 +184,7 @@ void Follower::send_list(Throttle::Pass pass) {
   }
   const auto call =
       core_->start(std::move(request), core_->refresh_policy(),
-                   [weak = weak_from_this(), epoch, of_past, pass = std::move(pass)](Result<Reply> reply) {
+                   [weak = weak_from_this(), epoch, of_past, slot = std::move(*slot)](Result<Reply> reply) {
                      if (const auto self = weak.lock()) self->on_response(epoch, of_past, std::move(reply));
                    });
   const MutexGuard lock(mutex_);

@@ -91,7 +91,7 @@ class Follower : public std::enable_shared_from_this<Follower> {
     std::int64_t withheld_keys = 0;    // created and not yet deleted by those events
   };
 
-  void send_list(Throttle::Pass pass) CONCLAVE_EXCLUDES(mutex_);
+  void send_list(Result<Turn> slot) CONCLAVE_EXCLUDES(mutex_);
   Result<Request> list_request() const CONCLAVE_REQUIRES(mutex_);
   void on_response(std::uint64_t epoch, bool of_past, Result<Reply> reply) CONCLAVE_EXCLUDES(mutex_);
   Result<bool> add_response(Result<Reply> reply) CONCLAVE_REQUIRES(mutex_);  // true once the listing is complete

@@ -127,7 +127,6 @@ void expect_all_refused(Everything& all) {
   EXPECT_REFUSED(all.client.update("a", [](const auto&) -> Result<std::string> { return "b"; }));
   EXPECT_REFUSED(all.client.status());
   EXPECT_REFUSED(put_async(all.client, "a", "b").get());
-  put_async(all.client, "a", "b", {}, [](const auto&) { FAIL(); });
   EXPECT_REFUSED(Session::open(all.client));
   EXPECT_REFUSED(all.mutex.lock());
   EXPECT_REFUSED(all.mutex.try_lock());

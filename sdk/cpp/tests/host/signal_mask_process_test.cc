@@ -151,7 +151,7 @@ TEST(SignalMask, IdleThreadsBlockEverythingButFaults) {
   const testing::TestServer server;
   const Client client = server.client();
   std::atomic<bool> called{false};
-  put_async(client, "k", "v", {}, [&](const auto& /*result*/) { called = true; });
+  nonblocking::put(client, "k", "v", {}, [&](const auto& /*result*/) { called = true; });
   ASSERT_TRUE(eventually([&] { return called.load(); }));
 
   const Signals faults = bits_of({SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP});
@@ -172,7 +172,7 @@ void crash_in_a_callback() {
   ::sigaction(SIGSEGV, &action, nullptr);
   auto* const page = static_cast<volatile char*>(::mmap(nullptr, 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
   const Client client = Client::open({.endpoints = {"http://127.0.0.1:1"}, .quiet = true}).or_throw();
-  get_async(client, "k", {.call = {.timeout = 1ms}}, [page](const auto& /*result*/) { *page = 1; });
+  nonblocking::get(client, "k", {.call = {.timeout = 1ms}}, [page](const auto& /*result*/) { *page = 1; });
   eventually([] { return false; });
 }
 

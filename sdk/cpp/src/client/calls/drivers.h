@@ -27,7 +27,7 @@ class PendingResult {
       std::move(done)(fail(Core::forked_error()));
       return nullptr;
     }
-    auto slot = core.admit_pending_call();
+    auto slot = done.runs_on() == RunsOn::kFuture ? Result<std::shared_ptr<void>>() : core.admit_pending_call();
     auto pending = std::make_shared<PendingResult>(core, std::move(done), slot.value_or(nullptr));
     if (slot) return pending;
     pending->complete(fail(std::move(slot.error())));
@@ -44,7 +44,7 @@ class PendingResult {
 
   void complete(Result<T> result) {
     delivery_->result.emplace(std::move(result));
-    const bool bypass = delivery_->done.runs_on() == RunsOn::kCompletingThread;
+    const bool bypass = delivery_->done.runs_on() != RunsOn::kClientDefault;
     core_->completions().dispatch(bypass, [delivery = std::move(delivery_)] {
       delivery->slot = nullptr;
       std::move(delivery->done)(std::move(*delivery->result));  // NOLINT(bugprone-unchecked-optional-access)

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "client/calls/admission.h"
 #include "client/core.h"
 #include "client/identity/settle.h"
 
@@ -50,7 +51,8 @@ Task<Result<Reply>> send_request(Core& core, Result<Request> request, CallPolicy
   }
   if (core.ended()) co_return fail(Core::closed_error());
   const auto awaited = std::make_shared<AwaitedReply>();
-  core.task_calls(driver).start(std::move(*request), policy, stop, [awaited](Result<Reply> reply) {
+  const CallGroup& group = driver == Driver::kBackground ? kBackgroundCalls : kRecipeCalls;
+  start_admitted(core, group, std::move(*request), policy, stop, [awaited](Result<Reply> reply) {
     awaited->reply = std::move(reply);
     awaited->wakeup.wake();
   });
