@@ -1,7 +1,6 @@
 # The C interface: conclave::c (shared, for every language that can call C) and conclave::c_static. Headers in
 # include/conclave_c, one source file a recipe; all of it is written over the C++ SDK's public headers.
 add_library(conclave_c_objects OBJECT
-  src/async.cc
   src/barrier.cc
   src/binding.cc
   src/client.cc
@@ -51,7 +50,8 @@ endfunction()
 # Nothing but the symbols of src/conclave.map is exported; a new one gets the version of the release that brings it.
 set(map ${CMAKE_CURRENT_SOURCE_DIR}/src/conclave.map)
 add_library(conclave_c SHARED $<TARGET_OBJECTS:conclave_c_objects>)
-set_target_properties(conclave_c PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}
+set(soversion 1)  # increase it when a symbol is removed or changed
+set_target_properties(conclave_c PROPERTIES VERSION ${soversion}.${PROJECT_VERSION} SOVERSION ${soversion}
   LINKER_LANGUAGE CXX LINK_DEPENDS ${map} EXPORT_NAME c)
 conclave_c_formats(conclave_c)
 conclave_c_private_runtime(conclave_c)

@@ -36,7 +36,7 @@ def check_contents(packages, work):
                         "usr/share/fish/*/conclavectl.fish", "**/systemd/system/conclave-gateway.service",
                         "etc/default/conclave-gateway", "etc/default/conclave-backup",
                         "**/systemd/system/conclave-backup.service", "**/systemd/system/conclave-backup.timer"],
-        "runtime": ["usr/lib/libconclave.so.0.*", "usr/lib/libconclave_c.so.0"],
+        "runtime": ["usr/lib/libconclave.so.0.*", "usr/lib/libconclave_c.so.1"],
         "libconclave-dev": ["usr/include/conclave/conclave.h", "usr/include/conclave_c/conclave.h",
                             "usr/lib/libconclave_sdk.a", "usr/lib/cmake/conclave/conclave-config.cmake",
                             "usr/lib/pkgconfig/conclave.pc"],

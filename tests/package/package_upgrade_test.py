@@ -49,7 +49,7 @@ test -z "$(dpkg --audit)"
 conclave --version | grep -F "$VERSION"
 test "$(dpkg-query -Wf '${Version}\n' conclave-server conclavectl libconclave-dev | uniq)" = "$VERSION"
 test -s "/usr/lib/libconclave.so.${RELEASED%.*}"
-dpkg --search /usr/lib/libconclave_c.so.0 | grep -F "libconclave${VERSION%.*}:"
+dpkg --search /usr/lib/libconclave_c.so.1 | grep -F "libconclave${VERSION%.*}:"
 kill -0 $server
 state | diff /before -
 

@@ -4,6 +4,7 @@
 
 #include "binding.h"
 #include "handles.h"
+#include "start.h"
 
 using namespace conclave::c;
 using conclave::fail;
@@ -23,6 +24,8 @@ Status hand_out(conclave::Result<Answer> answer, conclave_kv_result** place) {
   if (place != nullptr) *place = result_of(std::move(*answer)).release();
   return {};
 }
+
+constexpr auto kNewKvResult = [](auto response) { return result_of(std::move(response)).release(); };
 
 }  // namespace
 
@@ -149,3 +152,44 @@ const conclave_key_value* conclave_kv_result_at(const conclave_kv_result* result
   return result != nullptr && index < result->views.size() ? &result->views[index] : nullptr;
 }
 void conclave_kv_result_free(conclave_kv_result* result) { delete result; }
+
+conclave_code conclave_get_start(conclave_client* client, conclave_str key, const conclave_get_options* options,
+                                 conclave_kv_done done, void* user, conclave_error* error) {
+  return start({{"client", client}}, done, error, [&]() -> Status {
+    auto get = get_from(key, options);
+    if (!get) return fail(std::move(get.error()));
+    conclave::nonblocking::range(client->client, *get, handler(done, user, kNewKvResult));
+    return {};
+  });
+}
+
+conclave_code conclave_range_start(conclave_client* client, const conclave_range_options* options,
+                                   conclave_kv_done done, void* user, conclave_error* error) {
+  return start({{"client", client}, {"options", options}}, done, error, [&]() -> Status {
+    auto range = range_from(options);
+    if (!range) return fail(std::move(range.error()));
+    conclave::nonblocking::range(client->client, *range, handler(done, user, kNewKvResult));
+    return {};
+  });
+}
+
+conclave_code conclave_put_start(conclave_client* client, conclave_str key, conclave_str value,
+                                 const conclave_put_options* options, conclave_kv_done done, void* user,
+                                 conclave_error* error) {
+  return start({{"client", client}}, done, error, [&]() -> Status {
+    auto put = put_from(options);
+    if (!put) return fail(std::move(put.error()));
+    conclave::nonblocking::put(client->client, view(key), view(value), *put, handler(done, user, kNewKvResult));
+    return {};
+  });
+}
+
+conclave_code conclave_delete_start(conclave_client* client, conclave_str key, const conclave_delete_options* options,
+                                    conclave_kv_done done, void* user, conclave_error* error) {
+  return start({{"client", client}}, done, error, [&]() -> Status {
+    auto removal = delete_from(options);
+    if (!removal) return fail(std::move(removal.error()));
+    conclave::nonblocking::del(client->client, view(key), *removal, handler(done, user, kNewKvResult));
+    return {};
+  });
+}

@@ -4,6 +4,7 @@
 
 #include "binding.h"
 #include "handles.h"
+#include "start.h"
 
 using namespace conclave::c;
 using conclave::fail;
@@ -115,3 +116,13 @@ const conclave_kv_result* conclave_txn_result_at(const conclave_txn_result* resu
   return result != nullptr && index < result->results.size() ? result->results[index].get() : nullptr;
 }
 void conclave_txn_result_free(conclave_txn_result* result) { delete result; }
+
+conclave_code conclave_commit_start(conclave_client* client, const conclave_txn* txn, int64_t timeout_ms,
+                                    conclave_stop* stop, conclave_txn_done done, void* user, conclave_error* error) {
+  return start({{"client", client}, {"txn", txn}}, done, error, [&]() -> Status {
+    if (txn->bad) return fail(*txn->bad);
+    conclave::nonblocking::commit(client->client, txn->txn, call_of(timeout_ms, stop),
+                                  handler(done, user, new_txn_result));
+    return {};
+  });
+}

@@ -48,15 +48,15 @@ TEST_P(C, Scenario) { EXPECT_EQ(run_scenario(GetParam()), 0); }
 
 INSTANTIATE_TEST_SUITE_P(
     , C,
-    ::testing::Values("put_and_get", "transactions", "watch_sees_a_change", "asynchronous_calls", "errors_are_filled",
-                      "null_is_fine", "struct_sizes", "environment", "lock_excludes", "lock_is_lost",
-                      "shared_lock_and_semaphore", "barriers", "queues_and_counter", "register_and_discover",
-                      "health_and_refusals", "health_check_timeout", "configuration", "config_emptied",
-                      "election_changes_leader", "leadership_is_lost", "filter_update_and_list", "follows_members",
-                      "environment_with_callbacks", "default_options", "plain_leases", "session_reopens",
-                      "async_mutex_and_contenders", "async_shared_mutex_and_semaphore", "multi_mutex_excludes",
-                      "multi_mutex_is_lost", "start_keys_and_watch", "start_locks", "start_election", "start_leases",
-                      "start_try_campaign", "start_inline", "start_queues_and_barriers", "start_registration",
+    ::testing::Values("put_and_get", "transactions", "watch_sees_a_change", "errors_are_filled", "null_is_fine",
+                      "struct_sizes", "environment", "lock_excludes", "lock_is_lost", "shared_lock_and_semaphore",
+                      "barriers", "queues_and_counter", "register_and_discover", "health_and_refusals",
+                      "health_check_timeout", "configuration", "config_emptied", "election_changes_leader",
+                      "leadership_is_lost", "filter_update_and_list", "follows_members", "environment_with_callbacks",
+                      "default_options", "plain_leases", "session_reopens", "async_mutex_and_contenders",
+                      "async_shared_mutex_and_semaphore", "multi_mutex_excludes", "multi_mutex_is_lost",
+                      "start_keys_and_watch", "start_locks", "start_election", "start_leases", "start_try_campaign",
+                      "start_inline", "start_queues_and_barriers", "start_registration",
                       "start_completes_when_the_client_ends"),
     [](const auto& info) { return std::string(info.param); });
 

@@ -72,7 +72,6 @@ int main(int argc, char** argv) {
       {"put_and_get", put_and_get},
       {"transactions", transactions},
       {"watch_sees_a_change", watch_sees_a_change},
-      {"asynchronous_calls", asynchronous_calls},
       {"watch_after_a_gap", watch_after_a_gap},
       {"errors_are_filled", errors_are_filled},
       {"null_is_fine", null_is_fine},

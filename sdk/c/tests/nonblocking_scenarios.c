@@ -124,7 +124,14 @@ void start_keys_and_watch(const char* endpoint) {
   range.key = key;
   check_count(RUN(range, client, &range, on_kv_result), 1);
 
+  conclave_get_options future = CONCLAVE_GET_OPTIONS_INIT;
+  future.revision = 1000000;
+  EXPECT(CONCLAVE_OUT_OF_RANGE, get, client, key, &future, on_kv_result);
+  CHECK(pending.error.outcome == CONCLAVE_NEVER_WORKS);
+
   // A call that is refused never runs its callback, which free_call checks.
+  future.struct_size = 0;
+  CHECK(conclave_get_start(client, key, &future, on_kv_result, &pending, &error) == CONCLAVE_INVALID_ARGUMENT);
   conclave_txn_put(txn, 7, key, key, 0);
   CHECK(conclave_commit_start(client, txn, -1, NULL, on_txn_result, &pending, &error) == CONCLAVE_INVALID_ARGUMENT);
   CHECK(conclave_range_start(client, NULL, on_kv_result, &pending, &error) == CONCLAVE_INVALID_ARGUMENT);

@@ -43,7 +43,6 @@ void check_layout(void);
 void put_and_get(const char* endpoint);
 void transactions(const char* endpoint);
 void watch_sees_a_change(const char* endpoint);
-void asynchronous_calls(const char* endpoint);
 void watch_after_a_gap(const char* endpoint);
 void errors_are_filled(const char* endpoint);
 void null_is_fine(const char* endpoint);

@@ -2,7 +2,6 @@
 #ifndef CONCLAVE_C_CONCLAVE_H
 #define CONCLAVE_C_CONCLAVE_H
 
-#include "conclave_c/async.h"
 #include "conclave_c/barrier.h"
 #include "conclave_c/client.h"
 #include "conclave_c/config.h"

@@ -30,22 +30,29 @@
 #ifndef CONCLAVE_C_NONBLOCKING_H
 #define CONCLAVE_C_NONBLOCKING_H
 
-#include "conclave_c/async.h"
 #include "conclave_c/barrier.h"
 #include "conclave_c/discovery.h"
 #include "conclave_c/election.h"
 #include "conclave_c/lease.h"
 #include "conclave_c/multi_mutex.h"
+#include "conclave_c/mutex.h"
 #include "conclave_c/queue.h"
 #include "conclave_c/registry.h"
+#include "conclave_c/txn.h"
 #include "conclave_c/watch.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-// Completes a call that has no result. async.h declares the callbacks for keys, transactions and locks.
+// Completes a call that has no result.
 typedef void (*conclave_done)(const conclave_error* error, void* user);
+// Receives the result of a key-value call, to be freed with conclave_kv_result_free.
+typedef void (*conclave_kv_done)(conclave_kv_result* result, const conclave_error* error, void* user);
+// Receives the result of a transaction, to be freed with conclave_txn_result_free.
+typedef void (*conclave_txn_done)(conclave_txn_result* result, const conclave_error* error, void* user);
+// Receives a lock or permit, to be freed with conclave_lock_free.
+typedef void (*conclave_lock_done)(conclave_lock* lock, const conclave_error* error, void* user);
 // Receives a lease's ID and a time in seconds. Both are 0 after an error.
 typedef void (*conclave_lease_done)(int64_t lease, int64_t ttl_s, const conclave_error* error, void* user);
 // Receives a session, to be freed with conclave_session_free.

@@ -4,7 +4,7 @@
 // would have handed out is NULL. Handles are opaque, belong to the caller and are given back with their _free, which
 // takes NULL. Each keeps alive what it needs: the order of frees is free. After a _free has returned no callback of
 // that handle runs or starts: a running one is waited for, except from inside itself. The `done` of a pending call
-// belongs to that call, not to a handle (async.h, nonblocking.h).
+// belongs to that call, not to a handle (nonblocking.h).
 //
 // What an accessor gives (a conclave_str, a pointer to a struct) belongs to the handle and lives as long as it. Structs
 // that are read through a pointer may get more members at their end: do not copy arrays of them by size.

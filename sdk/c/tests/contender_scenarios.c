@@ -48,7 +48,7 @@ void async_mutex_and_contenders(const char* endpoint) {
   OK(conclave_mutex_lock(first, name, LIMIT_MS, NULL, &held, &error));
 
   acquisition pending = {told_new(), NULL};
-  OK(conclave_mutex_lock_async(second, name, -1, NULL, on_acquired, &pending, &error));
+  OK(conclave_mutex_lock_start(second, name, -1, NULL, on_acquired, &pending, &error));
   conclave_contenders* all = wait_for_contenders(first, name, 2);
   const conclave_contender* holder = conclave_contenders_at(all, 0);
   const conclave_contender* waiter = conclave_contenders_at(all, 1);
@@ -59,18 +59,6 @@ void async_mutex_and_contenders(const char* endpoint) {
   held = finish(&pending, CONCLAVE_OK);
   CHECK(conclave_lock_token(held) == waiter->token);
   conclave_contenders_free(all);
-
-  conclave_stop* stop = conclave_stop_new();
-  OK(conclave_mutex_lock_async(first, name, -1, stop, on_acquired, &pending, &error));
-  conclave_stop_request(stop);
-  finish(&pending, CONCLAVE_CANCELLED);
-  conclave_stop_free(stop);
-
-  CHECK(conclave_mutex_lock_async(first, name, -1, NULL, NULL, NULL, &error) == CONCLAVE_INVALID_ARGUMENT);
-  CHECK(conclave_mutex_lock_async(NULL, name, -1, NULL, on_acquired, &pending, &error) == CONCLAVE_INVALID_ARGUMENT);
-  OK(conclave_client_close(client, -1, &error));
-  CHECK(conclave_mutex_lock_async(first, name, -1, NULL, on_acquired, &pending, &error) ==
-        CONCLAVE_FAILED_PRECONDITION);
   conclave_lock_free(held);
   conclave_session_free(second);
   conclave_session_free(first);
@@ -87,18 +75,16 @@ void async_shared_mutex_and_semaphore(const char* endpoint) {
   acquisition pending = {told_new(), NULL};
   conclave_contenders* all = NULL;
 
-  OK(conclave_shared_mutex_lock_shared_async(session, CONCLAVE_STR("rw"), -1, NULL, on_acquired, &pending, &error));
+  OK(conclave_shared_mutex_lock_shared_start(session, CONCLAVE_STR("rw"), -1, NULL, on_acquired, &pending, &error));
   conclave_lock* reader = finish(&pending, CONCLAVE_OK);
   OK(conclave_shared_mutex_contenders(session, CONCLAVE_STR("rw"), -1, NULL, &all, &error));
   CHECK(conclave_contenders_size(all) == 1 && conclave_contenders_at(all, 0)->shared);
   conclave_contenders_free(all);
-  OK(conclave_shared_mutex_lock_async(session, CONCLAVE_STR("rw"), 100, NULL, on_acquired, &pending, &error));
-  finish(&pending, CONCLAVE_DEADLINE_EXCEEDED);
   conclave_lock_free(reader);
 
   conclave_lock* permits[2];
   for (int i = 0; i < 2; ++i) {
-    OK(conclave_semaphore_acquire_async(session, CONCLAVE_STR("s"), 2, -1, NULL, on_acquired, &pending, &error));
+    OK(conclave_semaphore_acquire_start(session, CONCLAVE_STR("s"), 2, -1, NULL, on_acquired, &pending, &error));
     permits[i] = finish(&pending, CONCLAVE_OK);
   }
   OK(conclave_semaphore_contenders(session, CONCLAVE_STR("s"), 2, -1, NULL, &all, &error));
