@@ -38,7 +38,6 @@ html_theme_options = {"page_width": "1200px", "sidebar_width": "280px", "font_fa
 PUBLIC_TYPES = {
     r"~?(conclave_sdk\.\w+|collections\.abc|typing)\.(?=[A-Z])": "",
     r"Put \| Delete \| Get": "Operation",
-    r"\b(AsyncIterator(?=\[Watch)|Acquisition)\[": "AsyncContextManager[",
 }
 
 

@@ -179,15 +179,15 @@ def test_one_client_serves_many_loops_and_leaks_no_descriptor(server):
     asyncio.run(client.close())
 
 
-def test_a_blocking_call_does_not_wait_for_a_task_of_its_own_thread(client):
+def test_a_blocking_call_does_not_wait_for_a_task_of_its_own_thread(async_client):
     async def hold():
-        async with client.lock_async("a") as lock:
+        async with async_client.lock("a") as lock:
             return lock.token
 
     async def main():
         opens_the_session = asyncio.create_task(hold())
         await asyncio.sleep(0)
-        with client.lock("b", timeout=30) as lock:
+        with async_client.blocking.lock("b", timeout=30) as lock:
             assert await opens_the_session > lock.token
 
     asyncio.run(main())

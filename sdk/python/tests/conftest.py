@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
-from conclave_sdk import Client
+from conclave_sdk import AsyncClient, Client
 
 from server import Server
 
@@ -29,6 +29,13 @@ def server(programs: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
 @pytest.fixture
 def client(server: Server) -> Iterator[Client]:
     with Client(timeout=30) as opened:
+        yield opened
+
+
+@pytest.fixture
+def async_client(server: Server) -> Iterator[AsyncClient]:
+    opened = AsyncClient(timeout=30)
+    with opened.blocking:
         yield opened
 
 

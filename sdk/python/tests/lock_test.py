@@ -67,24 +67,15 @@ def test_a_hold_admits_one_block(client, acquire):
             pass
 
 
-@pytest.mark.parametrize("acquire", [lambda c: c.lock_async("locks/a"), lambda c: c.campaign_async("locks/a", "me")])
-def test_an_async_hold_admits_one_block(client, acquire):
-    async def refuses(manager):
-        with pytest.raises(Error, match="for each `(async )?with` block"):
-            async with manager:
-                pass
-
-    @acquire(client)
-    async def decorated():
-        return contenders(client)
-
+@pytest.mark.parametrize("acquire", [lambda c: c.lock("locks/a"), lambda c: c.campaign("locks/a", "me")])
+def test_an_async_hold_admits_one_block(async_client, other, acquire):
     async def main():
-        shared = acquire(client)
-        async with shared as hold:
-            await asyncio.gather(refuses(hold), refuses(shared))
-            assert hold.held and contenders(client) == 1
-        await asyncio.gather(refuses(hold), refuses(shared))
-        assert [await decorated(), await decorated(), contenders(client)] == [1, 1, 0]
+        async with acquire(async_client) as hold:
+            with pytest.raises(Error, match="for each `with` block"):
+                async with hold:
+                    pass
+            assert hold.held and contenders(other) == 1
+        assert contenders(other) == 0
 
     asyncio.run(main())
 
@@ -219,13 +210,13 @@ def test_dropping_a_lost_hold_frees_its_name(client, other):
     client.campaign("locks/a", "me", timeout=30).resign()
 
 
-@pytest.mark.parametrize("acquire", [lambda c: c.lock_async("locks/a"), lambda c: c.campaign_async("locks/a", "me")])
-def test_a_cancelled_task_leaves_the_queue_and_releases_its_hold(client, other, acquire):
+@pytest.mark.parametrize("acquire", [lambda c: c.lock("locks/a"), lambda c: c.campaign("locks/a", "me")])
+def test_a_cancelled_task_leaves_the_queue_and_releases_its_hold(async_client, other, acquire):
     async def until(count):
         await asyncio.to_thread(eventually, lambda: contenders(other) == count, 30, f"{count} contenders")
 
     async def hold(entered):
-        async with acquire(client):
+        async with acquire(async_client):
             entered.set()
             await asyncio.Future()
 
@@ -255,9 +246,9 @@ def test_a_cancelled_task_leaves_the_queue_and_releases_its_hold(client, other, 
     asyncio.run(main())
 
 
-def test_more_tasks_wait_than_an_executor_has_threads(client):
+def test_more_tasks_wait_than_an_executor_has_threads(async_client, client):
     async def increment():
-        async with client.lock_async("locks/a") as lock:
+        async with async_client.lock("locks/a") as lock:
             count = int((await asyncio.to_thread(client.get, "count")).value)
             await lock.commit(Put("last", str(lock.token)))
             await lock.commit_and_unlock(Put("count", str(count + 1)))
@@ -265,7 +256,7 @@ def test_more_tasks_wait_than_an_executor_has_threads(client):
     async def main():
         await asyncio.gather(*(increment() for _ in range(64)))
         with pytest.raises(LockLost):
-            async with client.lock_async("locks/a") as lock:
+            async with async_client.lock("locks/a") as lock:
                 client.delete(lock.key)
 
     client.put("count", "0")
@@ -287,18 +278,18 @@ def test_an_election_passes_to_the_next_candidate(client, other):
         eventually(lambda: view.leader is None, 30, "no leader")
 
 
-def test_an_asyncio_leader_proclaims(client):
+def test_an_asyncio_leader_proclaims(async_client, client):
     async def main():
-        async with client.campaign_async("leader", "one") as term:
+        async with async_client.campaign("leader", "one") as term:
             await term.proclaim("uno")
             assert term.held and client.observe("leader").leader == Leader("uno", term.token)
 
     asyncio.run(main())
 
 
-def test_cancelled_acquisitions_log_nothing(client, caplog):
+def test_cancelled_acquisitions_log_nothing(async_client, caplog):
     async def hold(name):
-        async with client.lock_async(name):
+        async with async_client.lock(name):
             await asyncio.Future()
 
     async def main():

@@ -27,7 +27,7 @@ def test_the_sdk_works_while_threads_are_real(run_python, before_import, after_i
             print(next(watch).kv.text, changed.wait(30), config.value, client.discover("orders").instances[0].usable)
 
             async def main():
-                async with client.lock_async("a") as lock:
+                async with AsyncClient(timeout=30) as twin, twin.lock("a") as lock:
                     print(lock.held)
             asyncio.run(main())
         """)

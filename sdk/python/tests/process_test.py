@@ -19,7 +19,7 @@ def finishes(process, code=0):
     "client.config('p/', parse=lambda values: 1 / 0)", "client.config('p/', parse=lambda values: time.sleep(600))",
     "client.register('s', '127.0.0.1', 1, grace=600).close()",
     "client.register('s', '127.0.0.1', 1, check=lambda: time.sleep(600))",
-    "import asyncio; asyncio.run(client.lock_async('held').__aenter__())",
+    "import asyncio; asyncio.run((twin := AsyncClient()).lock('held').__aenter__())",
 ])
 def test_ctrl_c_ends_a_wait(script, other, wait):
     with other.lock("held"):

@@ -12,18 +12,14 @@ import pytest
 from cluster import eventually
 
 
-@pytest.fixture(params=["lock_async", "AsyncClient", "mutex"])
+@pytest.fixture(params=["AsyncClient", "mutex"])
 def connect(request, server):
     """Opens a client for `async with`. It yields a function whose result locks the name "a" in an `async with`."""
     @asynccontextmanager
     async def opened():
-        if request.param == "lock_async":
-            with conclave_sdk.Client(timeout=30, session_ttl=600) as client:
-                yield lambda: client.lock_async("a")
-        else:
-            async with conclave_sdk.AsyncClient(timeout=30, session_ttl=600) as client:
-                mutex = client.mutex("a")
-                yield lambda: mutex if request.param == "mutex" else client.lock("a")
+        async with conclave_sdk.AsyncClient(timeout=30, session_ttl=600) as client:
+            mutex = client.mutex("a")
+            yield lambda: mutex if request.param == "mutex" else client.lock("a")
 
     return opened
 
@@ -115,13 +111,12 @@ def test_tasks_are_idle_during_an_outage_and_keep_their_order(connect, server, h
         loop.run_until_complete(main())
 
 
-@pytest.mark.parametrize("method", ["Client(session_ttl=600).lock_async", "AsyncClient(session_ttl=600).lock"])
-def test_4000_tasks_need_at_most_12_threads_and_linear_memory(run_python, other, method):
+def test_4000_tasks_need_at_most_12_threads_and_linear_memory(run_python, other):
     with other.lock("a"):
-        done = run_python(f"""
+        done = run_python("""
             import asyncio, pathlib
             from conclave_sdk import *
-            lock, tasks = {method}, []
+            lock, tasks = AsyncClient(session_ttl=600).lock, []
             async def take(name):
                 async with lock(name):
                     pass

@@ -57,9 +57,9 @@ def test_threads_share_a_watch_until_it_is_closed(client, other, closed):
         assert [reader.result() for reader in readers] == [None] * 3
 
 
-def test_cancelled_readers_lose_no_event(client):
+def test_cancelled_readers_lose_no_event(async_client, client):
     async def main():
-        async with client.watch_async("k") as watch:
+        async with async_client.watch("k") as watch:
             seen = []
             for number in range(100):
                 reader = asyncio.ensure_future(anext(watch))
@@ -72,7 +72,7 @@ def test_cancelled_readers_lose_no_event(client):
             async for event in watch:
                 seen.append(int(event.kv.value))
                 if event.kv.text == "99":
-                    watch.close()
+                    await watch.close()
             assert seen == list(range(100))
 
     asyncio.run(main())

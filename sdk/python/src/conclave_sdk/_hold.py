@@ -1,7 +1,6 @@
 """What locks and leaderships have in common."""
-import functools
 from _thread import allocate_lock
-from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from collections.abc import Iterable
 from typing import Any, ClassVar, Self
 
 from ._calls import Call, Wait
@@ -162,29 +161,3 @@ class AsyncHold[H: Hold](AsyncResource[H]):
 
     wait_lost = awaitable(Hold.wait_lost)
     commit = awaitable(Hold.commit)
-
-
-class Acquisition[A: AsyncHold[Any]]:
-    """Acquires a hold for one `async with` block or, as a decorator, for each call of a coroutine function."""
-
-    def __init__(self, name: str, acquire: Callable[[], Awaitable[A]]) -> None:
-        self._name, self._acquire = name, acquire
-        self._entry = allocate_lock()  # taken by the first `async with`, and never released
-
-    async def __aenter__(self) -> A:
-        if not self._entry.acquire(blocking=False):
-            raise Error(f"cannot enter {self._name} again; call lock_async or campaign_async for each `async with` "
-                        "block, and do not nest blocks of the same name", Code.FAILED_PRECONDITION, Outcome.NEVER_WORKS)
-        self._held = await self._acquire()
-        return await self._held.__aenter__()
-
-    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        await self._held.__aexit__(kind)
-
-    def __call__[**P, T](self, function: Callable[P, Awaitable[T]]) -> Callable[P, Coroutine[Any, Any, T]]:
-        @functools.wraps(function)
-        async def holding(*args: P.args, **kwargs: P.kwargs) -> T:
-            async with Acquisition(self._name, self._acquire):
-                return await function(*args, **kwargs)
-
-        return holding

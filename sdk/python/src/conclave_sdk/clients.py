@@ -22,15 +22,12 @@ class Client(Connection):
     commit = kv.commit
     lease = leases.lease
     watch = watches.watch
-    watch_async = watches.watch_async
     mutex = mutexes.mutex
     rwlock = mutexes.rwlock
     semaphore = mutexes.semaphore
     lock = locks.lock
-    lock_async = locks.lock_async
     queue = queues.queue
     campaign = elections.campaign
-    campaign_async = elections.campaign_async
     observe = elections.observe
     register = registration.register
     discover = discovery.discover
@@ -54,6 +51,11 @@ class AsyncClient(AsyncResource[Client]):
                                 user=user, password=password, password_file=password_file,
                                 follow_members=follow_members))
         self._inner._awaits = True
+
+    @property
+    def blocking(self) -> Client:
+        """The same connection and session, for a program's threads. Closing either client closes both."""
+        return self._inner
 
     get = awaitable(kv.get)
     get_prefix = awaitable(kv.get_prefix)

@@ -2,9 +2,9 @@
 from dataclasses import dataclass
 
 from ._durations import milliseconds
-from ._hold import Acquisition, AsyncHold, Hold, acquire
+from ._hold import AsyncHold, Hold, acquire
 from ._native import Data, c_str, create, lib, options, owned, to_str
-from ._operations import awaitable, blocking, operation_of, run_async
+from ._operations import awaitable, blocking
 from ._resource import AsyncResource, Resource
 from .connection import Connection
 
@@ -72,15 +72,6 @@ async def campaign(client: Connection, name: str, value: Data, *, timeout: float
     """
     arguments = c_str(name, "name"), c_str(value, "value")
     return await acquire(client, Leadership, name, "election_{}campaign", arguments, timeout)
-
-
-def campaign_async(client: Connection, name: str, value: Data, *,
-                   timeout: float | None = None) -> Acquisition[AsyncLeadership]:
-    """Like campaign, for `async with`. A cancelled task leaves the election."""
-    async def take() -> AsyncLeadership:
-        return AsyncLeadership(await run_async(operation_of(campaign), client, name, value, timeout=timeout))
-
-    return Acquisition(name, take)
 
 
 @blocking

@@ -2,9 +2,9 @@
 from collections.abc import Iterable
 from typing import Any
 
-from ._hold import Acquisition, AsyncHold, Hold, acquire
+from ._hold import AsyncHold, Hold, acquire
 from ._native import Pointer, c_str, lib
-from ._operations import awaitable, blocking, operation_of, run_async
+from ._operations import awaitable, blocking
 from .connection import Connection
 from .errors import Error, Outcome
 from .transactions import Compare, Operation, TxnResult, submit
@@ -81,11 +81,3 @@ async def lock(client: Connection, name: str, *, timeout: float | None = None) -
     it raises LockHeld unless the lock is free.
     """
     return await acquire(client, Lock, name, "mutex_{}lock", (c_str(name, "name"),), timeout)
-
-
-def lock_async(client: Connection, name: str, *, timeout: float | None = None) -> Acquisition[AsyncLock]:
-    """Like lock, for `async with`. A cancelled task leaves the queue."""
-    async def take() -> AsyncLock:
-        return AsyncLock(await run_async(operation_of(lock), client, name, timeout=timeout))
-
-    return Acquisition(name, take)

@@ -1,8 +1,7 @@
 """Watches as iterators."""
 import threading
 from collections import deque
-from collections.abc import AsyncIterator, Iterator
-from contextlib import asynccontextmanager
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -143,13 +142,3 @@ async def watch(client: Connection, key: Data, *, prefix: bool = False, start_re
     opened = Watch(create("watch", lib.conclave_watch_open, client._use(), settings), client, key, relist)
     await client._wait_ready(lib.conclave_watch_wait_ready_start, opened, timeout)
     return opened
-
-
-@asynccontextmanager
-async def watch_async(client: Connection, key: Data, *, prefix: bool = False, start_revision: int = 0,
-                      prev_kv: bool = False, relist: bool = False,
-                      timeout: float | None = None) -> AsyncIterator[Watch]:
-    """Like watch, for `async with`."""
-    with await run_async(operation_of(watch), client, key, prefix=prefix, start_revision=start_revision,
-                         prev_kv=prev_kv, relist=relist, timeout=timeout) as opened:
-        yield opened
