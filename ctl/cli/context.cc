@@ -46,7 +46,6 @@ void Context::show_with_header(const Table& table) const {
 const conclave::ClientOptions& Context::options() {
   if (options_) return *options_;
   conclave::ClientOptions options = read_client_options(arguments_);
-  for (const std::string& warning : std::exchange(options.environment_warnings, {})) warn(warning);
   options.quiet = true;  // a short command reports its one error itself
   const bool debug = arguments_.flag("debug");
   if (debug) options.on_call = log_call;

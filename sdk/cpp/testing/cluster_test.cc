@@ -44,16 +44,6 @@ TEST(Cluster, KeepsEndpointsAndDataThroughStopAndKill) {
   }
 }
 
-TEST(Cluster, DoesNotPassTheClientsCertificateToItsServers) {
-  ::setenv("CONCLAVE_CERT_FILE", "/missing/client.pem", 1);
-  ::setenv("CONCLAVE_KEY_FILE", "/missing/client.key", 1);
-  ::setenv("CONCLAVE_TYPO", "1", 1);
-  const Cluster cluster = Cluster::start({.program = testing::built_server()}).or_throw();
-  for (const char* name : {"CONCLAVE_CERT_FILE", "CONCLAVE_KEY_FILE", "CONCLAVE_TYPO"}) ::unsetenv(name);
-  EXPECT_NE(cluster.log().find("CONCLAVE_TYPO"), std::string::npos);  // other variables arrive
-  EXPECT_EQ(cluster.log().find("_FILE"), std::string::npos) << cluster.log();
-}
-
 // A request can be sent, but gets neither a response nor an error.
 void expect_silence(const Client& client) {
   const auto member = internal::Access::core(client).endpoints().member(0);

@@ -65,19 +65,8 @@ std::uint32_t inode_of(std::uint16_t from, std::uint16_t to) {
   return answered ? answer.socket.idiag_inode : 0;
 }
 
-// Omits the client's certificate and key, which the server would read as its own.
-std::vector<char*> server_environment() {
-  std::vector<char*> kept;
-  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
-    const std::string_view text = *entry;
-    if (!text.starts_with("CONCLAVE_CERT_FILE=") && !text.starts_with("CONCLAVE_KEY_FILE=")) kept.push_back(*entry);
-  }
-  kept.push_back(nullptr);
-  return kept;
-}
-
 // After fork: nothing but system calls. The server must not outlive the thread that starts it.
-[[noreturn]] void become(char* const* arguments, char* const* environment, const char* log, pid_t parent) {
+[[noreturn]] void become(char* const* arguments, const char* log, pid_t parent) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (::getppid() != parent) ::_exit(1);
   sigset_t none;
@@ -86,7 +75,7 @@ std::vector<char*> server_environment() {
   const int fd = ::open(log, O_WRONLY | O_CREAT | O_APPEND, 0600);
   ::dup2(fd, STDOUT_FILENO);
   ::dup2(fd, STDERR_FILENO);
-  ::execve(arguments[0], arguments, environment);
+  ::execv(arguments[0], arguments);
   ::_exit(127);
 }
 
@@ -159,12 +148,11 @@ void Member::spawn(const std::vector<std::string>& command) {
   std::vector<char*> argv;
   for (std::string& argument : arguments) argv.push_back(argument.data());
   argv.push_back(nullptr);
-  const std::vector<char*> environment = server_environment();
   const std::string log = folder_ + "/log";
   const pid_t parent = ::getpid();
   wires_.run([&] {  // the kernel ends the server together with the thread that started it
     const pid_t process = ::fork();
-    if (process == 0) become(argv.data(), environment.data(), log.c_str(), parent);
+    if (process == 0) become(argv.data(), log.c_str(), parent);
     process_ = process;
   });
   wires_.open(peer_door_, peer_port_.number());

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "client/core.h"
 #include "client/stderr_log.h"
 #include "conclave/conclave.h"
 #include "conclave/yaml.h"
@@ -68,11 +69,13 @@ std::string stderr_of(const ClientOptions& options, const std::function<void(Cli
 TEST(StderrLog, ControlCharactersAreEscapedForEveryLogger) {
   const testing::TestServer server;
   ClientOptions options = server.options();
-  options.environment_warnings = {"é\n\x1b\x7f\xff\u009b\u061c\u200f\u2028\u202e\u2069"};
+  const auto warn = [](Client& client) {
+    internal::Access::core(client).log(LogLevel::kWarning, "é\n\x1b\x7f\xff\u009b\u061c\u200f\u2028\u202e\u2069");
+  };
   const std::string escaped = R"(é\n\x1b\x7f\xff\xc2\x9b\xd8\x9c\xe2\x80\x8f\xe2\x80\xa8\xe2\x80\xae\xe2\x81\xa9)";
-  EXPECT_EQ(stderr_of(options, [](Client&) {}), "conclave: warning: " + escaped + "\n");
+  EXPECT_EQ(stderr_of(options, warn), "conclave: warning: " + escaped + "\n");
   options.log = [](const LogLine& line) { std::fputs(line.text.c_str(), stderr); };
-  EXPECT_EQ(stderr_of(options, [](Client&) {}), escaped);
+  EXPECT_EQ(stderr_of(options, warn), escaped);
 }
 
 ConfigReloader<Settings> open_settings(const Client& client) {

@@ -142,6 +142,5 @@ void conclave_read_environment(conclave_call* call) {
   rows.add({}, "user", options->user);
   rows.add({}, "password_file", options->password_file);
   rows.add({}, "follow_members", options->follow_members ? "true" : "");
-  for (const std::string& warning : options->environment_warnings) rows.add({}, {}, warning);
   complete(call->user, nullptr, std::move(rows));
 }

@@ -30,8 +30,7 @@ CONCLAVE_API void conclave_store_txn(conclave_txn_result* result, const conclave
 // (1, after, resume) with the reason as its value.
 CONCLAVE_API void conclave_read_watch(conclave_call* call, conclave_watch* watch);
 
-// Completes the call with the client options that the environment sets, by the names of Python's Client. A row without
-// a name is a warning.
+// Completes the call with the client options that the environment sets, by the names of Python's Client.
 CONCLAVE_API void conclave_read_environment(conclave_call* call);
 
 #ifdef __cplusplus

@@ -82,17 +82,12 @@ struct ClientOptions {
   // all requests must go through a proxy.
   bool follow_members = false;
 
-  // Conflicts between variables that from_environment() found. open() passes them to `log`.
-  std::vector<std::string> environment_warnings = {};
-
   // Without `log`, warnings and errors go to stderr, rate-limited. This turns that off.
   bool quiet = false;
 
   // Reads CONCLAVE_ENDPOINTS (comma-separated; http://127.0.0.1:2379 if unset), CONCLAVE_KEY_PREFIX, CONCLAVE_CA_FILE,
   // CONCLAVE_SDK_CERT_FILE, CONCLAVE_SDK_KEY_FILE, CONCLAVE_USER, CONCLAVE_PASSWORD_FILE, CONCLAVE_FOLLOW_MEMBERS and
   // CONCLAVE_SDK_QUIET. kInvalidArgument if one of the last two is neither true nor false; open() validates the others.
-  // CONCLAVE_CERT_FILE and CONCLAVE_KEY_FILE, which the server also reads, apply if their CONCLAVE_SDK_ forms are
-  // unset.
   static Result<ClientOptions> from_environment();
 };
 

@@ -67,44 +67,24 @@ TEST(ClientOptions, ComeFromTheEnvironment) {
   EXPECT_EQ(options.endpoints, (std::vector<std::string>{"http://a:1", "http://b:2"}));
   EXPECT_EQ(options.key_prefix, "t/");
   constexpr const char* kOthers[] = {"CONCLAVE_USER", "CONCLAVE_PASSWORD_FILE", "CONCLAVE_CA_FILE",
-                                     "CONCLAVE_CERT_FILE", "CONCLAVE_KEY_FILE"};
+                                     "CONCLAVE_SDK_CERT_FILE", "CONCLAVE_SDK_KEY_FILE"};
   for (const char* name : kOthers) ::setenv(name, name, 1);
   const auto secure = ClientOptions::from_environment().or_throw();
   EXPECT_EQ(secure.user, "CONCLAVE_USER");
   EXPECT_EQ(secure.password_file, "CONCLAVE_PASSWORD_FILE");
-  EXPECT_EQ(
-      secure.tls,
-      (TlsOptions{.ca_file = "CONCLAVE_CA_FILE", .cert_file = "CONCLAVE_CERT_FILE", .key_file = "CONCLAVE_KEY_FILE"}));
+  EXPECT_EQ(secure.tls, (TlsOptions{.ca_file = "CONCLAVE_CA_FILE",
+                                    .cert_file = "CONCLAVE_SDK_CERT_FILE",
+                                    .key_file = "CONCLAVE_SDK_KEY_FILE"}));
   for (const char* name : kOthers) ::unsetenv(name);
   ::unsetenv("CONCLAVE_ENDPOINTS");
   ::unsetenv("CONCLAVE_KEY_PREFIX");
   EXPECT_EQ(ClientOptions::from_environment().or_throw().endpoints, std::vector<std::string>{"http://127.0.0.1:2379"});
 }
 
-TEST(ClientOptions, PreferTheSdksOwnVariablesAndWarnOfConflicts) {
-  ::setenv("ETCD_CERT_FILE", "server.pem", 1);
-  ::setenv("CONCLAVE_CERT_FILE", "old.pem", 1);
-  ::setenv("CONCLAVE_KEY_FILE", "old.key", 1);
-  ::setenv("CONCLAVE_SDK_KEY_FILE", "new.key", 1);
-  auto conflicting = ClientOptions::from_environment().or_throw();
+TEST(ClientOptions, IgnoreTheCertificateOfAServer) {
+  for (const char* name : {"CONCLAVE_CERT_FILE", "CONCLAVE_KEY_FILE"}) ::setenv(name, "server.pem", 1);
+  EXPECT_EQ(ClientOptions::from_environment().or_throw().tls, TlsOptions{});
   for (const char* name : {"CONCLAVE_CERT_FILE", "CONCLAVE_KEY_FILE"}) ::unsetenv(name);
-  ::setenv("CONCLAVE_SDK_CERT_FILE", "new.pem", 1);
-  const auto separate = ClientOptions::from_environment().or_throw();
-  for (const char* name : {"ETCD_CERT_FILE", "CONCLAVE_SDK_CERT_FILE", "CONCLAVE_SDK_KEY_FILE"}) ::unsetenv(name);
-
-  EXPECT_EQ(separate.tls, (TlsOptions{.cert_file = "new.pem", .key_file = "new.key"}));
-  EXPECT_TRUE(separate.environment_warnings.empty());
-  EXPECT_EQ(conflicting.tls, (TlsOptions{.cert_file = "old.pem", .key_file = "new.key"}));
-  EXPECT_EQ(conflicting.environment_warnings,
-            (std::vector<std::string>{
-                "CONCLAVE_CERT_FILE also overrides ETCD_CERT_FILE of a server in this environment; set "
-                "CONCLAVE_SDK_CERT_FILE instead",
-                "CONCLAVE_SDK_KEY_FILE and CONCLAVE_KEY_FILE differ; the client uses CONCLAVE_SDK_KEY_FILE"}));
-  const testing::LogCounter logged("CONCLAVE_SDK_");
-  conflicting.tls = {};
-  conflicting.log = logged.sink();
-  const Client client = Client::open(conflicting).or_throw();
-  EXPECT_TRUE(testing::eventually([&] { return logged.count() == 2; }));
 }
 
 TEST(ClientOptions, EnvironmentMayContainWhiteSpace) {

@@ -50,10 +50,8 @@ Credentials credentials_of(const ClientOptions& options, const std::shared_ptr<S
 
 std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secrets> secrets,
                                    std::shared_ptr<Transport> transport) {
-  std::vector<std::string> warnings = std::move(options.environment_warnings);
   if (!options.log && !options.quiet) options.log = std::bind_front(&StderrLog::write, std::make_shared<StderrLog>());
   auto core = std::make_shared<Core>(std::move(options), std::move(secrets), std::move(transport));
-  for (std::string& warning : warnings) core->log(LogLevel::kWarning, std::move(warning));
   core->endpoints_.set_listener([raw = core.get()] {
     raw->connection_.changed();
     if (raw->follower_) raw->follower_->endpoints_changed();

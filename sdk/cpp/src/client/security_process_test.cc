@@ -125,8 +125,8 @@ TEST(Tls, AProgramMayEndWhileItsThreadsCall) {
   const Folder folder;
   const TestServer server = tls_server(folder);
   const std::string command = "CONCLAVE_ENDPOINTS=" + server.endpoint() + " CONCLAVE_CA_FILE=" + folder("ca.pem") +
-                              " CONCLAVE_CERT_FILE=" + folder("client.pem") +
-                              " CONCLAVE_KEY_FILE=" + folder("client.key") + " " +
+                              " CONCLAVE_SDK_CERT_FILE=" + folder("client.pem") +
+                              " CONCLAVE_SDK_KEY_FILE=" + folder("client.key") + " " +
                               std::filesystem::read_symlink("/proc/self/exe").string() +
                               " --gtest_also_run_disabled_tests --gtest_filter='Ending.*' >/dev/null";
   for (int i = 0; i < 10; ++i) EXPECT_EQ(std::system(command.c_str()), 0) << i;

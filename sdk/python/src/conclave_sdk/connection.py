@@ -32,12 +32,9 @@ def _with_environment(**given: Any) -> dict[str, Any]:
     rows, data = call.check().rows()
     for begin, middle, end, *_ in rows:
         name, value = data[begin:middle].decode(), data[middle:end].decode(errors="surrogateescape")
-        if not name:
-            logger.warning("%s", value)
-        elif value and not given[name] and not (name == "password_file" and given["password"]):
+        if value and not given[name] and not (name == "password_file" and given["password"]):
             if given[name] in ("", b""):
-                variable = f"CONCLAVE_SDK_{name.upper()}"
-                variable = variable if os.environ.get(variable) else f"CONCLAVE_{name.upper()}"
+                variable = f"CONCLAVE_{'SDK_' if name in ('cert_file', 'key_file') else ''}{name.upper()}"
                 Caller().warn(f'{name}="" has no effect: the client uses {value!r} from {variable}; unset that '
                               "variable, or pass None to accept it")
             given[name] = value
