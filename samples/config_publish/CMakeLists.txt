@@ -1,6 +1,6 @@
-if(NOT TARGET conclave::schema)
+if(NOT TARGET conclave::releases)
   return()
 endif()
 add_executable(config_publish main.cc)
-target_link_libraries(config_publish PRIVATE conclave::schema)
+target_link_libraries(config_publish PRIVATE conclave::releases)
 target_compile_options(config_publish PRIVATE -Wall -Wextra -Wpedantic)

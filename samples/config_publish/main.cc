@@ -1,11 +1,11 @@
-// Publishes the settings that config_reload follows: a .properties file (NAME=VALUE lines), in one transaction.
+// Publishes the settings that config_reload follows, a .properties file (NAME=VALUE lines), as a release.
 //
 //   config_publish FILE [SCHEMA]        endpoints from CONCLAVE_ENDPOINTS, else http://127.0.0.1:2379
-//   config_publish --restore REVISION   as it was then
+//   config_publish --rollback RELEASE   publishes the content of that release again
 //
-// SCHEMA: a JSON Schema that the settings must fit, each name a property.
+// SCHEMA is a JSON Schema with a property for each name. It is stored, and validates all later releases too.
 #include <conclave/conclave.h>
-#include <conclave/schema.h>
+#include <conclave/config_releases.h>
 
 #include <fstream>
 #include <iostream>
@@ -25,22 +25,27 @@ std::string read_file(const std::string& path) {
 
 int main(int argc, char** argv) try {
   const std::string what = argc > 1 ? argv[1] : "";
-  if (what.empty() || argc > 3 || (what == "--restore" && argc != 3)) {
-    std::cerr << "usage: config_publish FILE [SCHEMA] | --restore REVISION\n";
+  if (what.empty() || argc > 3 || (what == "--rollback" && argc != 3)) {
+    std::cerr << "usage: config_publish FILE [SCHEMA] | --rollback RELEASE\n";
     return 2;
   }
   auto client = conclave::Client::open(conclave::ClientOptions::from_environment().or_throw()).or_throw();
-  const conclave::ConfigPublisher publisher{client, {.prefix = "config/orders/"}};
-  conclave::Published done;
-  if (what == "--restore") {
-    done = publisher.restore(conclave::Revision{std::stoll(argv[2])}).or_throw();
+  const auto releases = conclave::ConfigReleases::open(client, "config/orders/").or_throw();
+  conclave::Released released;
+  if (what == "--rollback") {
+    released = releases.rollback(std::stoll(argv[2])).or_throw();
   } else {
     const conclave::ConfigSet settings = conclave::read_properties(read_file(what)).or_throw();
-    if (argc > 2) conclave::Schema::parse(read_file(argv[2])).or_throw().check(settings).or_throw();
-    done = publisher.publish(settings.values(), {.remove_others = true}).or_throw();
+    if (argc > 2) releases.set_schema({.text = read_file(argv[2])}).or_throw();
+    released = releases.publish({.set = settings.values(), .replace = true}).or_throw();
   }
-  std::cout << "revision " << number(done.revision) << ": " << done.stored << " stored, " << done.deleted
-            << " deleted\n";
+  std::cout << "release " << released.release.number << ": " << released.changes.size() << " changes\n";
+
+  // If a running instance rejects the release, this restores the previous values.
+  const conclave::Rollout rollout = releases.wait(released).or_throw();
+  std::cout << rollout.summary << '\n';
+  using enum conclave::RolloutOutcome;
+  return rollout.outcome == kApplied || rollout.outcome == kNoInstances ? 0 : 1;
 } catch (const std::exception& e) {
   std::cerr << e.what() << '\n';
   return 1;

@@ -113,12 +113,12 @@ def leader_election(world):
 def config_publish(world):
     schema = world.file("schema.json", '{"properties": {"workers": {"type": "integer", "maximum": 64}}}')
     first = world.run("config_publish", world.file("first", "# ours\nworkers=4\nbanks=north, south\nold=1\n"), schema)
-    assert "3 stored" in first, first
+    assert "release 1: 3 changes" in first, first
     refused = world.run("config_publish", world.file("bad", "workers=80\n"), schema, code=1)
     assert "workers: 80 is more than 64" in refused, refused
-    assert "1 deleted" in world.run("config_publish", world.file("second", "workers=8\nbanks=north\n"), schema)
+    assert "release 2: 3 changes" in world.run("config_publish", world.file("second", "workers=8\nbanks=north\n"), schema)
     assert world.below("config/orders/") == {"config/orders/workers": "8", "config/orders/banks": "north"}
-    world.run("config_publish", "--restore", re.match(r"revision (\d+)", first)[1])
+    world.run("config_publish", "--rollback", "1")
     assert world.below("config/orders/")["config/orders/old"] == "1"
 
 
@@ -128,8 +128,9 @@ def config_reload(world):
         program.says(r"^started: 4 workers, .* 2 banks")
         world.run("config_publish", world.file("settings", "workers=8\nbanks=north\n"))
         program.says(r"^changed: 8 workers, .* 1 banks")
-        world.run("config_publish", world.file("settings", "workers=8\nbanks=\n"))
+        world.run("config_publish", world.file("settings", "workers=8\nbanks=\n"), code=1)
         program.says(r"^not usable: config/orders/")
+        assert world.below("config/orders/")["config/orders/banks"] == "north"
         program.stop()
 
 
