@@ -301,5 +301,5 @@ def test_cancelled_acquisitions_log_nothing(async_client, caplog):
             await asyncio.wait(tasks)
 
     asyncio.run(main())
-    eventually(lambda: not client.get_prefix("locks/"), 30, "all keys are removed")
+    eventually(lambda: not async_client.blocking.get_prefix("locks/"), 30, "all keys are removed")
     assert "existed after its release" not in caplog.text
