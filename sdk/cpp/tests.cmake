@@ -1,8 +1,11 @@
 # The SDK's tests. A few programs hold them all; ctest runs each x_test.cc in its own process, as sdk_x_test.
 # Process tests have one namespace per file, because a unity build would otherwise mix their local helpers.
+add_library(conclave_sdk_invariants OBJECT tests/support/check_invariants.cc)
+target_include_directories(conclave_sdk_invariants PRIVATE src)
+target_link_libraries(conclave_sdk_invariants PRIVATE conclave_options INTERFACE $<TARGET_OBJECTS:conclave_sdk_invariants>)
 add_library(conclave_sdk_test_support STATIC tests/support/test_paths.cc tests/support/test_server.cc tests/support/test_proxy.cc
   tests/support/bursts.cc)
-target_link_libraries(conclave_sdk_test_support PRIVATE conclave_options PUBLIC conclave_testing)
+target_link_libraries(conclave_sdk_test_support PRIVATE conclave_options PUBLIC conclave_testing INTERFACE conclave_sdk_invariants)
 target_include_directories(conclave_sdk_test_support PUBLIC src tests)
 set_property(SOURCE tests/support/test_paths.cc PROPERTY COMPILE_DEFINITIONS
   CONCLAVE_SOURCE_DIR="${PROJECT_SOURCE_DIR}" CONCLAVE_BUILD_DIR="${CMAKE_BINARY_DIR}")

@@ -14,6 +14,7 @@ conclave_test(sim_sdk_test PER_FILE sim_sdk_ DEPS sim_sdk_clients LABELS sim
           displacement_test.cc foreign_keys_test.cc new_watch_test.cc session_timing_test.cc wait_deadline_test.cc
           pick_model.cc picks_test.cc)
 if(CONCLAVE_TESTS)
+  target_link_libraries(sim_sdk_test PRIVATE conclave_sdk_invariants)
   conclave_long_test(long_sdk_simulation env CONCLAVE_SIM_SEEDS=20000 $<TARGET_FILE:sim_sdk_test> --gtest_filter=-Picks.*)
   conclave_long_test(long_sdk_picks env CONCLAVE_SIM_SEEDS=2000 $<TARGET_FILE:sim_sdk_test> --gtest_filter=Picks.*)
 endif()

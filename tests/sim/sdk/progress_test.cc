@@ -55,8 +55,18 @@ TEST(Progress, ASilentLoginIsRepeatedRarelyHoweverManyCallsWait) {
     const Time began = sim.scheduler.now();
     int failed = 0;
     while (!client.get("key", {.call = {.timeout = 500ms}})) ASSERT_LT(++failed, 300);
-    EXPECT_EQ((sim.scheduler.now() - began) / 1s, 62);  // the copies follow after 2, 32 and 62 s
+    EXPECT_EQ((sim.scheduler.now() - began) / 1s, 14);  // the copies follow after 2, 6 and 14 s
   });
+}
+
+TEST(Progress, TwoSilentLoginsCostAtMostTwoCallTimeouts) {
+  for (const std::chrono::milliseconds timeout : {2s, 5s}) {
+    play_everywhere({.cluster = {.authentication = true}, .call_timeout = timeout},
+                    [](Simulation& sim, const Client& client) {
+                      for (int i = 0; i < 2; ++i) sim.network.lose_next_login();
+                      EXPECT_TRUE(client.get("key") || client.get("key"));
+                    });
+  }
 }
 
 TEST(Progress, AnUnlimitedCallTimeoutDelaysNothing) {

@@ -142,7 +142,8 @@ TABLE = [
         (SRC + "client/calls/retry_machine.cc", "actions.abort = Actions::Abort::kIfUnsent;", ""),
     ]),
     Mutation("login_has_no_copy", "all calls wait for a login that was lost", SDK, [
-        (SRC + "client/calls/retry_policy.cc", "policy.first_delay = 2 * usual_delay;", "policy.first_delay = kLoginMax;"),
+        (SRC + "client/calls/retry_policy.cc", "std::min(2 * usual_delay, std::max<Duration>(timeout / 2, kReadDelayMin))",
+         "kLoginMax"),
     ]),
     # --- Exactly-once writes
     Mutation("abandoned_list_not_sent", "an abandoned write is applied after a later one", SCENARIOS + SDK, [

@@ -20,6 +20,7 @@ struct Method {
   const char* headerless_field = nullptr;
   const char* operation = nullptr;  // its name in the envelope of an exactly-once write; null if it cannot be one
   bool optional = false;            // a server or a proxy may lack the route, and the client then does without it
+  bool identified = false;          // it belongs to the protocol of exactly-once writes
   ResponseType response = ResponseType::kJson;
 
   std::string_view name() const { return std::string_view(path).substr(std::string_view("/v3/").size()); }
@@ -53,14 +54,19 @@ inline constexpr Method kLeaseTimeToLive{.path = "/v3/lease/timetolive"};
 inline constexpr Method kAuthenticate{.path = "/v3/auth/authenticate", .needs_login = false};
 inline constexpr Method kStatus{.path = "/v3/maintenance/status"};
 inline constexpr Method kMemberList{.path = "/v3/cluster/member/list"};
-inline constexpr Method kRegister{.path = "/v3/once/register", .needs_leader = true, .optional = true};
+inline constexpr Method kRegister{
+    .path = "/v3/once/register", .needs_leader = true, .optional = true, .identified = true};
 inline constexpr Method kOnceWrite{.path = "/v3/once/write",
                                    .needs_leader = true,
                                    .batch_field = "request_once",
                                    .optional = true,
+                                   .identified = true,
                                    .response = ResponseType::kEnvelope};
-inline constexpr Method kAbandon{
-    .path = "/v3/once/abandon", .needs_leader = true, .optional = true, .response = ResponseType::kEnvelope};
+inline constexpr Method kAbandon{.path = "/v3/once/abandon",
+                                 .needs_leader = true,
+                                 .optional = true,
+                                 .identified = true,
+                                 .response = ResponseType::kEnvelope};
 
 // A route that reads or changes users, roles or members.
 constexpr Method administrative(const char* path) { return {.path = path, .needs_leader = true}; }

@@ -1,6 +1,7 @@
 #include "lock/held_keys.h"
 
 #include "lock/write_protocol.h"
+#include "runtime/invariant.h"
 
 namespace conclave::inline v1::internal {
 
@@ -63,6 +64,7 @@ Task<Result<TxnResult>> HeldKeys::commit_and_release(Txn txn, const CallOptions&
 
 Task<Result<TxnResult>> HeldKeys::commit_final(Releasing releasing, Txn txn, Limit limit) {
   if (!releasing) co_return fail(std::move(releasing.error()));
+  CONCLAVE_INVARIANT(releasing_ && !released_);
   if (writer_->may_leave_witness(txn)) holds_.front()->expect_witness();
   auto done = co_await commit_final_when_ready(*writer_, txn, limit);
   if (!done && done.error().outcome != Outcome::kMayHaveHappened) {
@@ -100,6 +102,7 @@ void HeldKeys::finish_release() {
 // An unconfirmed removal continues in the background.
 void HeldKeys::drop_holds() {
   if (released_.exchange(true)) return;
+  CONCLAVE_INVARIANT(holds_.size() == keys_.size() && !ownership_->held());
   core().metrics().held(metric_kind(kind_), BootClock::now() - acquired_at_);
   holds_.clear();
 }

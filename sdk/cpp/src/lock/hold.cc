@@ -9,6 +9,7 @@
 #include "lock/contenders.h"
 #include "lock/key_audit.h"
 #include "lock/removal.h"
+#include "runtime/invariant.h"
 #include "runtime/random.h"
 
 namespace conclave::inline v1::internal {
@@ -133,6 +134,7 @@ Status Hold::created(const TxnResult& result) {
     revision_ = number(existing->kvs.front().create_revision);
   }
   if (revision_ == 0) return fail(Code::kInternal, "the server's response has no key");
+  CONCLAVE_INVARIANT(revision_ <= number(result.revision));
   existed_at(result.revision);
   KeyAudit::of(*session_).created(name_.key, revision_);
   session_->core().history().readable(name_.key, true);
@@ -140,6 +142,7 @@ Status Hold::created(const TxnResult& result) {
 }
 
 Task<Result<bool>> Hold::remove_if(const Txn& txn, Limit limit) {
+  CONCLAVE_INVARIANT(revision_ != 0 && !removed_);
   KeyAudit& audit = KeyAudit::of(*session_);
   audit.created(name_.key, 0);  // it could take this deletion for another client's
   auto result = co_await run(txn, limit);

@@ -5,6 +5,7 @@
 #include "client/calls/waits.h"
 #include "lock/contenders.h"
 #include "lock/removal.h"
+#include "runtime/invariant.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
@@ -16,6 +17,8 @@ constexpr std::chrono::milliseconds kLossSignalledWithin{100};  // longer only b
 Ownership::Ownership(const Holds& holds)
     : session_(holds.front()->session().shared_from_this()), keys_(keys_of(holds)), kind_(holds.front()->kind()) {
   for (const auto& hold : holds) {
+    CONCLAVE_INVARIANT(hold->revision() > 0 && hold->verified() >= hold->revision());
+    CONCLAVE_INVARIANT(&hold->session() == session_.get());
     watches_.push_back({.key = hold->key(), .from = Revision{hold->verified() + 1}, .puts = false});
     vanished_.push_back(hold->vanished());
   }
@@ -45,6 +48,7 @@ void Ownership::follow() {
 }
 
 void Ownership::on_list(const Listing& listing) {
+  CONCLAVE_INVARIANT(listing.ranges.size() == keys_.size());
   for (std::size_t i = 0; i < keys_.size(); ++i) {
     const std::vector<KeyValue>& found = listing.ranges[i].kvs;
     if (found.empty() || number(found.front().create_revision) != keys_[i].created) return gone();
@@ -87,12 +91,14 @@ void Ownership::end() {
 
 void Ownership::suspend() {
   const MutexGuard lock(mutex_);
+  CONCLAVE_INVARIANT(!suspended_);
   suspended_ = true;
 }
 
 void Ownership::resume() {
   {
     const MutexGuard lock(mutex_);
+    CONCLAVE_INVARIANT(suspended_);
     suspended_ = false;
     if (!gone_while_suspended_) return;
   }

@@ -5,6 +5,7 @@
 
 #include "client/calls/waits.h"
 #include "codec/codec.h"
+#include "runtime/invariant.h"
 #include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
@@ -133,6 +134,7 @@ void SessionCore::keep_alive() {
 
 void SessionCore::on_answer(Result<Reply> reply) {
   std::unique_lock lock(mutex_);
+  CONCLAVE_INVARIANT(asking_);
   asking_ = false;
   call_ = nullptr;
   if (state_ == SessionState::kLost || orphaned_) return;
@@ -156,8 +158,10 @@ void SessionCore::on_answer(Result<Reply> reply) {
     return lose(kSilent, true);
   }
   refusal_.clear();
+  CONCLAVE_INVARIANT(reply->sent_at <= now);
   acknowledged_ = std::max(acknowledged_, reply->sent_at);
   deadline_ = std::max(deadline_, reply->sent_at + std::chrono::seconds(ttl) - kToldEarly);
+  CONCLAVE_INVARIANT(deadline_ < acknowledged_ + std::max(ttl_, std::chrono::seconds(ttl)));
   if (state_ == SessionState::kSuspect) {
     state_ = SessionState::kLive;
     tell(state_, "keepalives are acknowledged again");
@@ -176,6 +180,7 @@ void SessionCore::check_now() {
 }
 
 void SessionCore::tell(SessionState state, const std::string& why) {
+  CONCLAVE_INVARIANT(state == state_ && (state == SessionState::kLost) == !why_.empty());
   if (state != SessionState::kLost)
     core_->log(state == SessionState::kLive ? LogLevel::kInfo : LogLevel::kWarning,
                "session " + lease_name(lease_) + ": " + why);

@@ -17,7 +17,7 @@ using Retry = AttemptFailure::Retry;
 // A port that has explained its refusal would refuse again, and a write in flight at the deadline is uncertain.
 AttemptFailure transport_failure(Error error, const Request& request, const HttpReply& reply) {
   Retry retry = reply.sent ? Retry::kFreeElsewhere : Retry::kFree;
-  if (reply.wrong_scheme && (request.effect == Effect::kOnce || request.method.optional)) retry = Retry::kNever;
+  if (reply.wrong_scheme && (request.effect == Effect::kOnce || request.method.identified)) retry = Retry::kNever;
   if (reply.sent && !reply.wrong_scheme && request.method.name() == method::kRegister.name()) {
     error.outcome = Outcome::kMayHaveHappened;
     return {.error = std::move(error)};  // see request_id()

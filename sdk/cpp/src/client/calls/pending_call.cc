@@ -1,6 +1,7 @@
 #include "client/calls/pending_call.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "client/identity/envelope.h"
 #include "client/login.h"
 #include "codec/codec.h"
+#include "runtime/invariant.h"
 #include "runtime/random.h"
 #include "runtime/weak_call.h"
 
@@ -108,7 +110,8 @@ class Transmission {
   Result<Reply>&& finish(CallReport& report) {
     Result<Reply>& result = result_.value();
     for (const Attempt& attempt : machine_.attempts()) {
-      close(attempt);
+      if (!exchanges_.contains(attempt.id)) continue;  // it has succeeded
+      close(attempt.id);
       if (!result || attempt.started_at < answered_sent_at_)
         core_.connection().unanswered(attempt.endpoint, attempt.started_at);
     }
@@ -128,35 +131,40 @@ class Transmission {
     const TimePoint now = BootClock::now();
     event.members = core_.endpoints().ranking();
     event.random = random_number();
-    for (Attempt& attempt : machine_.attempts()) {
-      attempt.sent = attempt.exchange->sent();
+    for (const Attempt& attempt : machine_.attempts()) {
+      Exchange& exchange = *exchanges_.at(attempt.id);
+      event.last_sent = exchange.sent();
       // TCP reports progress for a while after any request.
-      attempt.transferring = attempt.exchange->transferring() &&
-                             (attempt.exchange->responding() || now >= attempt.started_at + policy_.probe_after);
+      event.transferring |=
+          exchange.transferring() && (exchange.responding() || now >= attempt.started_at + policy_.probe_after);
     }
     event.held_up = attempts_ > 0 && core_.endpoints().backlogged();
     event.has_budget = attempts_ > 0 && core_.budget().available(now);
     const Actions actions = machine_.step(event, now);
     wake_at_ = actions.wake_at;
+    if (event.kind == Event::Kind::kFailed) exchanges_.erase(event.attempt);
     if (actions.uses_budget) core_.budget().take(now);
-    if (actions.replaced) close(*actions.replaced);
+    if (actions.replaced != 0) close(actions.replaced);
     if (actions.end == Actions::End::kTimedOut) last_error_ = timeout_error();
     if (actions.end == Actions::End::kOverBudget)
       last_error_.message += last_error_.detail.retry_note = " (not retried: too many retries in this minute)";
     if (actions.end != Actions::End::kNo) result_ = fail(std::move(last_error_));
     if (result_ || machine_.attempts().empty()) return;
-    Attempt& last = machine_.attempts().back();
-    const bool unsent = actions.abort != Actions::Abort::kNo && last.exchange->cancel_unsent();
-    if (unsent || (actions.abort == Actions::Abort::kAlways && last.exchange->cancel()))
+    const Attempt& last = machine_.attempts().back();
+    std::shared_ptr<Exchange>& exchange = exchanges_[last.id];
+    const bool unsent = actions.abort != Actions::Abort::kNo && exchange->cancel_unsent();
+    if (unsent || (actions.abort == Actions::Abort::kAlways && exchange->cancel()))
       return failed(last.id, aborted_attempt(core_, last.endpoint, began_at_, unsent));
-    if (actions.send != Actions::Send::kNo) last.exchange = post(last, actions.send == Actions::Send::kOnNewConnection);
+    if (actions.send != Actions::Send::kNo) exchange = post(last, actions.send == Actions::Send::kOnNewConnection);
+    CONCLAVE_INVARIANT(exchanges_.size() == machine_.attempts().size());
     if (!actions.probe) return;
     const auto probed = [inbox = inbox_, id = last.id](Probes::Finding finding) { inbox->push({id, finding}); };
-    core_.connection().suspect(last.endpoint, last.started_at, last.sent, last.probe_timeout, probed);
+    core_.connection().suspect(last.endpoint, last.started_at, event.last_sent, last.probe_timeout, probed);
   }
 
   std::shared_ptr<Exchange> post(const Attempt& attempt, bool new_connection) {
     HttpDone done = [inbox = inbox_, id = attempt.id](HttpReply reply) { inbox->push({id, std::move(reply)}); };
+    CONCLAVE_INVARIANT(policy_.repeatable || !uncertain_);
     endpoint_ = attempt.endpoint;
     if (++attempts_ == 1) return core_.batching().post(endpoint_, request_, std::move(done));
     const auto member = core_.endpoints().member(endpoint_);  // a repeated request must not share the fate of others
@@ -173,8 +181,8 @@ class Transmission {
   }
 
   void on_reply(int id, const HttpReply& reply) {
-    const Attempt* const attempt = machine_.find(id);
-    if (attempt == nullptr) return;
+    const auto attempt = std::ranges::find(machine_.attempts(), id, &Attempt::id);
+    if (attempt == machine_.attempts().end()) return;
     Endpoints& endpoints = core_.endpoints();
     endpoint_ = attempt->endpoint;
     answered_sent_at_ = attempt->started_at;
@@ -184,7 +192,7 @@ class Transmission {
         return failed(id, foreign_response(core_, endpoint_));
       if (response && response->is_success) return succeeded(id, std::move(*response));
     }
-    AttemptFailure failure = classify_failure(core_, endpoint_, request_, policy_.insists, reply);
+    AttemptFailure failure = classify_failure(core_, endpoint_, request_, call_policy_.insists(), reply);
     if (failure.evidence == AttemptFailure::Evidence::kHealthy) endpoints.good(endpoint_);
     if (failure.evidence == AttemptFailure::Evidence::kFailed) {
       if (failure.retry != AttemptFailure::Retry::kNever && !reply.local)
@@ -199,7 +207,7 @@ class Transmission {
     core_.endpoints().good(endpoint_);
     if (request_.batchable) core_.endpoints().measured({endpoint_, wrote, answered_sent_at_});
     if (wrote) core_.leader_search().wrote(endpoint_, response.header.raft_term);
-    std::erase_if(machine_.attempts(), [id](const Attempt& open) { return open.id == id; });
+    exchanges_.erase(id);
     Reply& reply = *result_.emplace(tl::in_place, std::move(response));
     reply.endpoint = core_.endpoints().url(endpoint_);
     reply.sent_at = answered_sent_at_;
@@ -211,20 +219,22 @@ class Transmission {
     step({Event::Kind::kFailed, id, failure.retry, failure.may_have_happened});
   }
 
-  void close(const Attempt& attempt) {
-    if (attempt.exchange->cancel_unsent()) return;
+  void close(int id) {
+    const std::shared_ptr<Exchange> exchange = std::move(exchanges_.extract(id).mapped());
+    if (exchange->cancel_unsent()) return;
     uncertain_ = true;
-    attempt.exchange->cancel();
+    exchange->cancel();
   }
 
   // An earlier error explains more, unless the last attempt had a fair chance.
   Error timeout_error() {
     if (attempts_ == 0) return expired_before_sending();
     const std::vector<Attempt>& open = machine_.attempts();
-    const bool awaited = !open.empty() && open.back().id == attempts_ && open.back().sent;
+    const auto is_sent = [this](const Attempt& attempt) { return exchanges_.at(attempt.id)->sent(); };
+    const bool awaited = !open.empty() && open.back().id == attempts_ && is_sent(open.back());
     const bool had_chance = awaited && policy_.deadline - open.back().started_at >= policy_.probe_after;
     if (!had_chance && !last_error_.message.empty()) return last_error_;
-    if (std::ranges::none_of(open, &Attempt::sent)) return unsent_timeout(core_, endpoint_, began_at_);
+    if (std::ranges::none_of(open, is_sent)) return unsent_timeout(core_, endpoint_, began_at_);
     return response_timeout(core_, endpoint_);
   }
 
@@ -239,6 +249,7 @@ class Transmission {
   const std::stop_callback<WakeInbox> on_end_{core_.end_token(), WakeInbox{inbox_}};
   Loop::TimerId timer_ = 0;
   RetryMachine machine_{policy_};
+  std::map<int, std::shared_ptr<Exchange>> exchanges_;  // of its attempts, by ID
   TimePoint wake_at_{};
   int attempts_ = 0;
   std::size_t endpoint_ = 0;  // of the last attempt that began or ended

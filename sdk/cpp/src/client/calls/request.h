@@ -61,6 +61,7 @@ struct CallPolicy {
   CallPolicy(Purpose given, TimePoint until) : purpose(given), deadline(until) {}
 
   bool survives_close() const { return purpose == Purpose::kCleanup || purpose == Purpose::kLogin; }
+  bool insists() const { return survives_close() && deadline == kNever; }  // also a proxy's refusal is retried
 
   Purpose purpose;
   TimePoint deadline;

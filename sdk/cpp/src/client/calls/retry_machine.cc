@@ -1,17 +1,13 @@
 #include "client/calls/retry_machine.h"
 
 #include <algorithm>
-#include <utility>
+
+#include "runtime/invariant.h"
 
 namespace conclave::inline v1::internal {
 
 namespace {
 constexpr std::chrono::milliseconds kTooLate{5};  // less than this left: another attempt is no use
-}
-
-Attempt* RetryMachine::find(int id) {
-  const auto found = std::ranges::find(attempts_, id, &Attempt::id);
-  return found == attempts_.end() ? nullptr : &*found;
 }
 
 std::uint64_t RetryMachine::without_attempt(const Event& event) const {
@@ -22,7 +18,8 @@ std::uint64_t RetryMachine::without_attempt(const Event& event) const {
 
 RetryMachine::Actions RetryMachine::step(const Event& event, TimePoint now) {
   Actions actions;
-  if (Attempt* probed = event.kind == Event::Kind::kProbed ? find(event.attempt) : nullptr) {
+  if (const auto probed = std::ranges::find(attempts_, event.attempt, &Attempt::id);
+      event.kind == Event::Kind::kProbed && probed != attempts_.end()) {
     probed->finding = event.finding;
     if (event.finding != Probes::Finding::kSilent) probed->alive_at = now;
   }
@@ -40,6 +37,8 @@ RetryMachine::Actions RetryMachine::step(const Event& event, TimePoint now) {
     on_silence(event, now, actions);
   }
   actions.wake_at = std::min(policy_.deadline, retry_at_);
+  CONCLAVE_INVARIANT(!attempts_.empty() || retry_at_ != kNever ||
+                     actions.end != Actions::End::kNo);  // it makes progress
   if (attempts_.empty()) return actions;
   actions.wake_at = std::min(actions.wake_at, attempts_.back().probe_at);
   for (const TimePoint due : {silent_since_ + delay_, silent_since_ + policy_.overdue_after})
@@ -51,6 +50,7 @@ RetryMachine::Actions RetryMachine::step(const Event& event, TimePoint now) {
 void RetryMachine::on_failure(const Event& event, TimePoint now, Actions& actions) {
   using Retry = AttemptFailure::Retry;
   const auto failed = std::ranges::find(attempts_, event.attempt, &Attempt::id);
+  CONCLAVE_INVARIANT(failed != attempts_.end());
   refused_ |= endpoint_bit(failed->endpoint);
   declined_ |= endpoint_bit(failed->endpoint);
   attempts_.erase(failed);
@@ -76,8 +76,7 @@ void RetryMachine::on_failure(const Event& event, TimePoint now, Actions& action
 
 void RetryMachine::on_silence(const Event& event, TimePoint now, Actions& actions) {
   Attempt& last = attempts_.back();
-  if (std::ranges::any_of(attempts_, &Attempt::transferring) ||
-      (event.held_up && now < last.started_at + kBacklogWaitMax)) {
+  if (event.transferring || (event.held_up && now < last.started_at + kBacklogWaitMax)) {
     silent_since_ = last.alive_at = now;
     last.probe_at = now + policy_.probe_after;
     last.finding = Probes::Finding::kAnswers;
@@ -89,10 +88,10 @@ void RetryMachine::on_silence(const Event& event, TimePoint now, Actions& action
   const bool member_silent = last.finding == Probes::Finding::kSilent;
   const bool failover = (member_silent || last.finding == Probes::Finding::kNoLeader) && (unused & healthy) != 0;
   const bool overdue = now >= silent_since_ + policy_.overdue_after;
-  const bool early = (failover || now >= silent_since_ + delay_) && (copies_sent_ < policy_.early_copies || !last.sent);
-  const bool free = !policy_.budgeted || failover || overdue || !last.sent || copies_sent_ < policy_.free_copies;
-  if (policy_.copies == 0 && last.sent) {
-    if ((member_silent && now >= last.alive_at + policy_.member_gone_after) ||
+  const bool early = failover || now >= silent_since_ + delay_;
+  const bool free = !policy_.budgeted || failover || overdue || !event.last_sent || copies_sent_ < policy_.free_copies;
+  if (policy_.copies == 0 && event.last_sent) {
+    if ((member_silent && now >= last.alive_at + policy_.member_gone_after()) ||
         now - silent_since_ >= policy_.silence_max)
       actions.abort = Actions::Abort::kAlways;
   } else if ((early || overdue) && (free || event.has_budget)) {
@@ -101,7 +100,7 @@ void RetryMachine::on_silence(const Event& event, TimePoint now, Actions& action
     silent_since_ = now;
     delay_ = std::min(2 * delay_, policy_.delay_max);
     if (policy_.copies > 0) {
-      copies_sent_ += last.sent ? 1 : 0;
+      copies_sent_ += event.last_sent ? 1 : 0;
       if (last.id == last_id_) declined_ &= ~healthy;  // a silent attempt has followed their refusals
       const std::uint64_t willing = healthy & ~declined_;
       open(event, {willing & unused, unused & ~declined_, willing & others, willing, healthy, unused, others}, now,
@@ -113,13 +112,15 @@ void RetryMachine::on_silence(const Event& event, TimePoint now, Actions& action
   }
   if (now < last.probe_at) return;
   actions.probe = others != 0;
-  last.probe_timeout = std::clamp(2 * last.probe_timeout, policy_.probe_timeout, policy_.member_gone_after);
+  last.probe_timeout = std::clamp(2 * last.probe_timeout, policy_.probe_timeout, policy_.member_gone_after());
   last.probe_at = now + last.probe_timeout;
 }
 
 // Chooses from the first preference that has an endpoint.
 void RetryMachine::open(const Event& event, std::initializer_list<std::uint64_t> preferences, TimePoint now,
                         Actions& actions) {
+  CONCLAVE_INVARIANT(now < policy_.deadline);
+  CONCLAVE_INVARIANT(policy_.repeatable || attempts_.empty());
   std::size_t endpoint = event.members.in_use;
   const auto* chosen = std::ranges::find_if(preferences, [](std::uint64_t set) { return set != 0; });
   if (chosen != preferences.end() && (*chosen & endpoint_bit(endpoint)) == 0)
@@ -130,11 +131,12 @@ void RetryMachine::open(const Event& event, std::initializer_list<std::uint64_t>
       return (event.members.healthy & endpoint_bit(attempt.endpoint)) == 0 && event.members.healthy != 0;
     });
     if (victim == attempts_.end()) victim = attempts_.begin() + 1;
-    actions.replaced = std::move(*victim);
+    actions.replaced = victim->id;
     attempts_.erase(victim);
   }
   declined_ &= ~endpoint_bit(endpoint);
   attempts_.push_back({++last_id_, endpoint, now, now, now + policy_.probe_after});
+  CONCLAVE_INVARIANT(attempts_.size() <= policy_.copies + 1);
 }
 
 }  // namespace conclave::inline v1::internal

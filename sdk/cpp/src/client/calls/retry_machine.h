@@ -7,8 +7,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
-#include <memory>
-#include <optional>
 #include <vector>
 
 #include "client/calls/attempt_failure.h"
@@ -27,10 +25,6 @@ struct Attempt {
   TimePoint probe_at{};
   BootClock::duration probe_timeout{};
   Probes::Finding finding = Probes::Finding::kAnswers;  // of the last probe
-  // The owner of the machine sets these, and updates the flags before each step.
-  std::shared_ptr<Exchange> exchange = nullptr;
-  bool sent = false;
-  bool transferring = false;
 };
 
 class RetryMachine {
@@ -44,6 +38,8 @@ class RetryMachine {
     Probes::Finding finding = Probes::Finding::kAnswers;          // of kProbed
     // The state of the client.
     Endpoints::Ranking members = {};
+    bool last_sent = false;     // the last of attempts() has left the client
+    bool transferring = false;  // any of them
     bool has_budget = false;
     bool held_up = false;  // by the process itself, so silence says nothing about a member
     std::uint64_t random = 0;
@@ -57,7 +53,7 @@ class RetryMachine {
     Send send = Send::kNo;
     Abort abort = Abort::kNo;
     bool probe = false;
-    std::optional<Attempt> replaced = std::nullopt;  // close it
+    int replaced = 0;  // the attempt to close, if any
     bool uses_budget = false;
     End end = End::kNo;
     TimePoint wake_at = kNever;
@@ -66,8 +62,7 @@ class RetryMachine {
   explicit RetryMachine(const RetryPolicy& policy) : policy_(policy) {}
 
   Actions step(const Event& event, TimePoint now);
-  std::vector<Attempt>& attempts() { return attempts_; }  // the open ones, oldest first
-  Attempt* find(int id);
+  const std::vector<Attempt>& attempts() const { return attempts_; }  // the open ones, oldest first
 
  private:
   void on_failure(const Event& event, TimePoint now, Actions& actions);

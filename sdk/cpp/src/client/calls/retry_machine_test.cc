@@ -181,20 +181,21 @@ const std::vector<Case>& cases() {
        .timeout = 24h},
 
       {.name = "ALoginOutlastsTheCallTimeoutWithTwoAttempts",
-       .expected = "0 a, 2000 B, 32000 -2 C, 62000 -3 B, 92000 -4 C, 120000 timeout",
+       .expected = "0 a, 2000 B, 6000 -2 C, 14000 -3 B, 30000 -4 C, 60000 -5 B, 90000 -6 C, 120000 timeout",
        .purpose = kLogin},
       {.name = "ItsFailuresDoNot",
        .expected = "0 a, 2000 B, 5500 c, 5700 failed",
        .purpose = kLogin,
        .inputs = {fails(5500ms, 2, Retry::kFree), fails(5600ms, 1, Retry::kFree), fails(5700ms, 3, Retry::kFree)}},
-      {.name = "ItsEarlyCopyGoesToAnotherMemberAfterAllHaveRefused",
-       .expected = "0 a, 10 b, 20 c, 72 a, 2072 B, 32072 -5 C, 62072 -6 B, 92072 -7 C, 120000 timeout",
+      {.name = "ItsFirstCopyGoesToAnotherMemberAfterAllHaveRefused",
+       .expected =
+           "0 a, 10 b, 20 c, 72 a, 2072 B, 6072 -5 C, 14072 -6 B, 30072 -7 C, 60072 -8 B, 90072 -9 C, 120000 timeout",
        .purpose = kLogin,
        .inputs = {fails(10ms, 1, Retry::kFree), fails(20ms, 2, Retry::kFree), fails(30ms, 3, Retry::kFree)}},
       {.name = "ItsRefusedCopyIsReplacedAtOnce",
-       .expected = "0 a, 2000 B, 32000 -2 C, 32010 b, 62000 -4 C, 92000 -5 B, 120000 timeout",
+       .expected = "0 a, 2000 B, 6000 -2 C, 6010 b, 14000 -4 C, 30000 -5 B, 60000 -6 C, 90000 -7 B, 120000 timeout",
        .purpose = kLogin,
-       .inputs = {fails(32010ms, 3, Retry::kFree)}},
+       .inputs = {fails(6010ms, 3, Retry::kFree)}},
       {.name = "ARefreshWaitsHalfOfItsTime", .expected = "0 a, 2500 B, 5000 timeout", .purpose = kRefresh},
       {.name = "ButLeavesAFailedMember",
        .expected = "0 a, 1250 B, 3750 -2 C, 5000 timeout",
@@ -206,7 +207,7 @@ const std::vector<Case>& cases() {
 
 std::string describe(const Actions& actions, const std::vector<Attempt>& attempts, bool lists_probes) {
   std::string text = actions.uses_budget ? " $" : "";
-  if (actions.replaced) text += " -" + std::to_string(actions.replaced->id);
+  if (actions.replaced != 0) text += " -" + std::to_string(actions.replaced);
   if (actions.send != Actions::Send::kNo)
     text += {' ', (actions.send == Actions::Send::kAttempt ? "abc" : "ABC")[attempts.back().endpoint]};
   if (actions.abort != Actions::Abort::kNo) text += " abort";
@@ -219,10 +220,8 @@ std::string play(const Case& test) {
   std::vector<Input> inputs = test.inputs;
   std::string trace;
   for (Input next{}; trace.size() < 1000;) {
-    for (Attempt& attempt : machine.attempts()) {
-      attempt.sent = next.at >= test.connects_at;
-      attempt.transferring = next.at < test.transfers_until;
-    }
+    const bool sent = next.event.last_sent = next.at >= test.connects_at;
+    next.event.transferring = next.at < test.transfers_until;
     next.event.members = {.active = test.endpoints, .healthy = test.endpoints & ~test.failing};
     next.event.has_budget = test.has_budget;
     next.event.held_up = next.at < test.held_up_until;
@@ -233,7 +232,7 @@ std::string play(const Case& test) {
     if (actions.end != Actions::End::kNo) break;
     const Time wake_at = std::chrono::ceil<Time>(actions.wake_at - kStart);
     if (actions.abort != Actions::Abort::kNo) {
-      next = fails(next.at, machine.attempts().back().id, Retry::kFree, machine.attempts().back().sent);
+      next = fails(next.at, machine.attempts().back().id, Retry::kFree, sent);
     } else if (!inputs.empty() && inputs.front().at <= wake_at) {
       next = inputs.front();
       inputs.erase(inputs.begin());

@@ -3,7 +3,6 @@
 
 #include <chrono>
 #include <cstddef>
-#include <limits>
 
 #include "client/calls/request.h"
 
@@ -16,20 +15,19 @@ struct RetryPolicy {
   TimePoint retry_until = deadline;  // later, a failed attempt is replaced only elsewhere and beside an open one
   bool repeatable = true;            // although an earlier attempt may have taken effect
   bool budgeted = false;
-  bool insists = false;  // also a proxy's refusal is retried
   // The copies that may be open beside the first attempt. With none, an attempt that was sent is awaited until its
-  // member has been silent for `member_gone_after`, or the attempt itself for `silence_max`.
+  // member has been silent for member_gone_after(), or the attempt itself for `silence_max`.
   std::size_t copies = 3;
-  int early_copies = std::numeric_limits<int>::max();  // further ones wait until they are overdue
-  int free_copies = 0;                                 // they need no retry budget
+  int free_copies = 0;  // they need no retry budget
   BootClock::duration first_delay{};
   BootClock::duration delay_max{};
   BootClock::duration overdue_after{};  // a copy after this much silence is always allowed
   BootClock::duration probe_after{};
   BootClock::duration probe_timeout{};  // of the first probe
-  BootClock::duration member_gone_after{};
   BootClock::duration silence_max = BootClock::duration::max();
   std::chrono::milliseconds pause_max{};  // of the back-off after failures
+
+  BootClock::duration member_gone_after() const { return probe_after + 3 * probe_timeout; }
 };
 
 RetryPolicy choose_retry_policy(const Request& request, const CallPolicy& call, const Tuning& tuning, TimePoint now);

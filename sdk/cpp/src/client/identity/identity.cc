@@ -4,6 +4,8 @@
 #include <atomic>
 #include <utility>
 
+#include "runtime/invariant.h"
+
 namespace conclave::inline v1::internal {
 
 namespace {
@@ -38,6 +40,7 @@ Identity::Step Identity::next(Ticket* ticket, const std::optional<Unrepeatable>&
     return Step::kConfirm;
   }
   *ticket = ticket_for(numbers_.floor + numbers_.open.size());
+  CONCLAVE_INVARIANT(!id_.empty() && numbers_.open.size() < kWindow);
   numbers_.open.push_back(true);
   return Step::kIdentified;
 }
@@ -51,6 +54,7 @@ bool Identity::is_confirmation_due(const Unrepeatable& write) const {
 void Identity::end_confirming(bool responded) {
   {
     const MutexGuard lock(mutex_);
+    CONCLAVE_INVARIANT(confirming_);
     confirming_ = false;
     if (responded) used_at_ = BootClock::now();
   }
@@ -59,6 +63,7 @@ void Identity::end_confirming(bool responded) {
 
 // Takes the next number and finishes it at once. The window must have room.
 Ticket Identity::skip_number() {
+  CONCLAVE_INVARIANT(numbers_.open.size() < kWindow);
   Ticket ticket = ticket_for(numbers_.floor + numbers_.open.size());
   if (numbers_.open.empty()) {
     ++numbers_.floor;
@@ -109,6 +114,7 @@ void Identity::registered(std::string id) {
   {
     const MutexGuard lock(mutex_);
     registering_ = false;
+    CONCLAVE_INVARIANT(!id.empty());
     support_ = Support::kYes;
     recheck_pause_ = {};
     if (id_.empty()) {
@@ -162,6 +168,7 @@ void Identity::finish(const Ticket& ticket, End end) {
     const MutexGuard lock(mutex_);
     if (ticket.registration != registration_) return;
     Numbers& numbers = numbers_;
+    CONCLAVE_INVARIANT(ticket.sequence >= numbers.floor && numbers.open.at(ticket.sequence - numbers.floor));
     if (end == End::kDecided) confirm(ticket);
     if (end == End::kAbandoned) {
       numbers.abandoned[ticket.sequence] = ++numbers.abandonments;
@@ -184,6 +191,7 @@ void Identity::confirm(const Ticket& ticket) {
   round_trip_ =
       std::min<std::chrono::nanoseconds>(used_at_ - ticket.issued_at, std::max(2 * round_trip_, kPlausibleRoundTrip));
   numbers_.cluster_floor = std::max(numbers_.cluster_floor, ticket.floor);
+  CONCLAVE_INVARIANT(numbers_.cluster_floor <= numbers_.floor && ticket.abandonments <= numbers_.abandonments);
   if (ticket.abandonments <= numbers_.confirmed) return;
   numbers_.confirmed = ticket.abandonments;
   std::erase_if(numbers_.abandoned, [&](const auto& entry) { return entry.second <= ticket.abandonments; });
@@ -209,6 +217,7 @@ bool Identity::begin_settling() {
 
 bool Identity::continue_settling() {
   const MutexGuard lock(mutex_);
+  CONCLAVE_INVARIANT(settling_);
   settling_ = is_unsettled();
   return settling_;
 }
@@ -235,6 +244,7 @@ bool Identity::begin_releasing() {
 
 bool Identity::continue_releasing(bool willing) {
   const MutexGuard lock(mutex_);
+  CONCLAVE_INVARIANT(releasing_);
   releasing_ = willing && is_release_due();
   return releasing_;
 }

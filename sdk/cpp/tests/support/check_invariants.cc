@@ -1,0 +1,16 @@
+// A program that links this file aborts when an invariant of the SDK is broken.
+#include <cstdio>
+#include <cstdlib>
+
+#include "runtime/invariant.h"
+
+namespace {
+
+[[gnu::constructor]] void abort_on_broken_invariants() {
+  conclave::internal::on_broken_invariant = [](const char* condition, const char* file, int line) {
+    std::fprintf(stderr, "%s:%d: broken invariant: %s\n", file, line, condition);
+    std::abort();
+  };
+}
+
+}  // namespace
