@@ -61,7 +61,7 @@ std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secret
       [raw = core.get()](LogLevel level, std::string text) { raw->log(level, std::move(text)); });
   if (core->login_) core->login_->attach(core);
   if (core->secrets_) core->secrets_->set_reporter(weak_call(core.get(), &Core::log));
-  core->callbacks_->set_reporter(weak_call(core.get(), &Core::log, LogLevel::kWarning));
+  core->callbacks_->set_reporter(weak_call(core.get(), &Core::log_exactly, LogLevel::kWarning));
   core->connection_.start();
   if (core->follower_) core->follower_->start();
   return core;
@@ -92,9 +92,10 @@ std::unique_ptr<CallbackQueue> Core::callback_queue(std::string name) const {
   return std::make_unique<CallbackQueue>(callbacks_, std::move(name));
 }
 
-void Core::log(LogLevel level, std::string text) {
+void Core::log(LogLevel level, std::string text) { log_exactly(closed_ ? LogLevel::kInfo : level, std::move(text)); }
+
+void Core::log_exactly(LogLevel level, std::string text) {
   if (!log_ || ended()) return;
-  if (closed_ && text.find(closed_error().message) != text.npos) level = LogLevel::kInfo;  // canceled by close()
   if (level != LogLevel::kInfo) warned_ = true;
   log_queue_->post([log = log_, line = LogLine{level, escape_controls(text)}] {
     try {
@@ -157,7 +158,7 @@ void Core::tell(const CallReport& report) {
     const ApplicationSignals signals;
     on_call_(report);
   } catch (...) {
-    log(LogLevel::kWarning, "on_call threw an exception");
+    log_exactly(LogLevel::kWarning, "on_call threw an exception");
   }
   telling = false;
 }

@@ -119,7 +119,10 @@ class Core : public std::enable_shared_from_this<Core> {
   std::string metrics_text();
   const std::shared_ptr<CallbackPool>& callbacks() const { return callbacks_; }
   std::unique_ptr<CallbackQueue> callback_queue(std::string name) const;
+  // close() makes all ordinary work fail, so later lines have the level kInfo.
   void log(LogLevel level, std::string text);
+  // For cleanup, files and application code, whose problems close() does not cause.
+  void log_exactly(LogLevel level, std::string text);
 
   // The policy of a request whose owner repeats it after a failure.
   CallPolicy refresh_policy() const { return {Purpose::kRefresh, after(call_timeout_)}; }

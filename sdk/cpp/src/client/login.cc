@@ -138,7 +138,7 @@ void Login::on_answer(Result<Reply> reply) {
   asking_ = false;
   const auto waiting = std::exchange(waiting_, {});
   lock.unlock();
-  if (const auto core = core_.lock(); core && news) core->log(LogLevel::kError, failure);
+  if (const auto core = core_.lock(); core && news) core->log_exactly(LogLevel::kError, failure);
   tell(waiting, answer, failure);
 }
 

@@ -48,7 +48,8 @@ void LastGoodConfig::save(const ConfigOffer& offer) const {
       written = fail(cached.error());
   }
   if (written) written = write_config(hooks_.cache_file, hooks_.prefix, own, inherited);
-  if (!written) core_.log(LogLevel::kWarning, "cannot write the configuration cache file: " + written.error().message);
+  if (!written)
+    core_.log_exactly(LogLevel::kWarning, "cannot write the configuration cache file: " + written.error().message);
 }
 
 bool LastGoodConfig::has_keys(std::size_t layer, const releases::Values& values) const {

@@ -179,7 +179,7 @@ void DiscoveryCore::save() {
   }
   if (auto saved = write_cache_file(options_.cache_file, kInstancesFile, encode_copy(name_in_cache(options_), *now));
       !saved)
-    core_->log(LogLevel::kWarning, "cannot write the discovery cache file: " + saved.error().message);
+    core_->log_exactly(LogLevel::kWarning, "cannot write the discovery cache file: " + saved.error().message);
 }
 
 // In the caller's or a callback thread; does nothing once there is a list.

@@ -113,7 +113,8 @@ Status HealthChecker::wait_for_running(const RegistrationCore* only, const Limit
   if (limit.deadline == kNever) {
     const Status soon = run_blocking(wait_until(*core_, returned_, returned, limit.until(after(kWarnOfWaitAfter))));
     if (!soon && !limit.stopped())
-      core_->log(LogLevel::kWarning, key + ": the end of the registration is waiting for a health check to return");
+      core_->log_exactly(LogLevel::kWarning,
+                         key + ": the end of the registration is waiting for a health check to return");
   }
   Status waited = run_blocking(wait_until(*core_, returned_, returned, limit));
   if (waited) return {};

@@ -172,7 +172,7 @@ void CandidateCore::lead(std::unique_ptr<Hold> hold, const std::stop_token& stop
     thrown = "`lead` threw";
   }
   std::string why = thrown.value_or("`lead` returned");
-  if (thrown) core_->log(LogLevel::kWarning, "election " + options_.election + ": " + why);
+  if (thrown) core_->log_exactly(LogLevel::kWarning, "election " + options_.election + ": " + why);
   if (stop.stop_requested()) return;
   if (ownership->lost().stop_requested() || !session_->held()) why = "leadership was lost: " + ownership->why();
   Lock lock(mutex_);

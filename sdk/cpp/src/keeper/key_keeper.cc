@@ -290,8 +290,8 @@ Task<void> KeyKeeper::finish() {
   release_former_lease();
   const Status marked = co_await batcher_.run_while_closing(marks);
   if (!marked && cluster_refused(marked.error()) && marked.error().code != Code::kFailedPrecondition)
-    core_->log(LogLevel::kWarning,
-               options_.owner + " was closed, and cannot mark its keys as leaving: " + to_string(marked.error()));
+    core_->log_exactly(LogLevel::kWarning, options_.owner + " was closed, and cannot mark its keys as leaving: " +
+                                               to_string(marked.error()));
   if (session_) {
     session_->lose(options_.owner + " was closed", false, LogLevel::kInfo);
     session_->revoke_in_background();

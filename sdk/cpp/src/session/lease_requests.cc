@@ -81,7 +81,7 @@ void revoke_lease_in_background(Core& core, LeaseId lease, std::chrono::seconds 
 Task<Status> CleanupRetries::after(const Error& error) {
   if (core_.ended()) co_return fail(Core::closed_error());
   if (!std::exchange(warned_, true))
-    core_.log(LogLevel::kWarning, "cannot " + action_ + "; retrying: " + to_string(error));
+    core_.log_exactly(LogLevel::kWarning, "cannot " + action_ + "; retrying: " + to_string(error));
   co_return co_await pause_for(core_, backoff_.next(), Limit());
 }
 
