@@ -1,5 +1,4 @@
 # conclavectl, the command-line client. It uses only the SDK's public headers, the log queue, the console's backend and the gateway.
-find_package(CLI11 2.1 REQUIRED)
 find_package(CURL REQUIRED)
 find_package(nlohmann_json 3.10 REQUIRED)
 find_package(OpenSSL REQUIRED)
@@ -12,7 +11,7 @@ endif()
 file(GLOB sources CONFIGURE_DEPENDS backup/*.cc cli/*.cc commands/*.cc doctor/*.cc output/*.cc overview/*.cc process/*.cc sync/*.cc transfer/*.cc
   usage/*.cc)
 conclave_program(conclavectl SOURCES main.cc ${sources} DEPS console gateway log_queue probe sdk releases
-  LIBS absl::time CLI11::CLI11 CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto pugixml::pugixml)
+  LIBS absl::time CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto pugixml::pugixml)
 target_include_directories(conclavectl SYSTEM PRIVATE ${CONCLAVE_DTL_INCLUDE_DIR})
 target_compile_definitions(conclavectl PRIVATE CONCLAVE_PROJECT_VERSION="${PROJECT_VERSION}")
 # The program waits for the network in the optimized SDK. Optimizing its own code would mostly add build time.
@@ -21,8 +20,6 @@ set_target_properties(conclavectl PROPERTIES UNITY_BUILD_MODE GROUP)
 set_source_files_properties(main.cc ${sources} PROPERTIES UNITY_GROUP commands)
 file(GLOB backup_sources backup/*.cc commands/backup.cc)
 set_source_files_properties(${backup_sources} PROPERTIES UNITY_GROUP backup)
-# CLI11 is slow to compile, so its only user stays out of the unity batch.
-set_source_files_properties(cli/scanner.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # These files read input byte by byte. Unoptimized and under the sanitizers, the largest input would take minutes.
 if(CMAKE_BUILD_TYPE STREQUAL Checked)
   set_source_files_properties(cli/input.cc cli/words.cc PROPERTIES COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)

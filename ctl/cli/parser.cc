@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <map>
 #include <numeric>
+#include <span>
 #include <utility>
 
-#include "ctl/cli/scanner.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
 
@@ -80,29 +80,64 @@ void apply_option(const Option& option, const OptionValues& values, Arguments& a
   value = *choice;
 }
 
+// If the first word is a known option, moves it and its value to `values`. The forms are those of etcdctl: --name
+// VALUE,
+// --name=VALUE, -n VALUE, -nVALUE and -n=VALUE. A flag has a value only after "=", and -ab stands for -a -b.
+bool take_option(const CommandPath& path, const std::vector<Option>& options, std::span<std::string>& words,
+                 OptionValues& values) {
+  std::string& word = words.front();
+  const std::string name = word.substr(0, word.starts_with("--") ? word.find('=') : 2);
+  const auto option = std::ranges::find_if(options, [&name](const Option& one) {
+    return name == "--" + one.name || (one.letter != 0 && name == std::string{'-', one.letter});
+  });
+  if (option == options.end()) return false;
+  const bool is_flag = option->value.empty();
+  std::string value = word.substr(name.size());
+  if (is_flag && value == "=") throw usage_failure(path, name + "= has an empty value; expected true or false");
+  if (value.starts_with('=')) {
+    value.erase(0, 1);
+  } else if (is_flag && !value.empty()) {
+    word = "-" + value;
+    values[option->name].emplace_back("true");
+    return true;
+  } else if (is_flag) {
+    value = "true";
+  } else if (value.empty()) {
+    if (words.size() == 1) throw usage_failure(path, name + " needs a value: " + option->value);
+    words = words.subspan(1);
+    value = words.front();
+  }
+  values[option->name].push_back(std::move(value));
+  words = words.subspan(1);
+  return true;
+}
+
 // Consumes the options and the names of subcommands, and returns the positional arguments.
-std::vector<std::string> descend(std::vector<std::string> words, Invocation& invocation, OptionValues& values) {
+std::vector<std::string> descend(std::vector<std::string> all, Invocation& invocation, OptionValues& values) {
   CommandPath& path = invocation.path;
-  for (;;) {
-    const bool group = path.back()->run == nullptr;
-    ScannedWords scanned = scan_words(options_of(path), words, group);
-    if (!scanned.error.empty()) throw usage_failure(path, scanned.error);
-    for (const auto& [name, more] : scanned.values) values[name].insert(values[name].end(), more.begin(), more.end());
-    words = std::move(scanned.rest);
-    if (!group || words.empty()) return words;
-    reject_unknown_option(path, words.front());
-    if (const Command* subcommand = path.back()->find(words.front())) {
+  std::vector<Option> options = options_of(path);
+  std::vector<std::string> positional;
+  for (std::span words(all); !words.empty();) {
+    if (take_option(path, options, words, values)) continue;
+    std::string& word = words.front();
+    words = words.subspan(1);
+    if (path.back()->run != nullptr) {
+      positional.push_back(std::move(word));
+      continue;
+    }
+    reject_unknown_option(path, word);
+    if (const Command* subcommand = path.back()->find(word)) {
       path.push_back(subcommand);
+      options = options_of(path);
       if (!subcommand->refusal.empty())
         throw Failure(Exit::kBadFeature, "\"" + full_name(path) + "\" is not supported: " + subcommand->refusal);
-    } else if (words.front() == "help") {
+    } else if (word == "help") {
       invocation.help = true;
     } else {
-      throw usage_failure(
-          path, "unknown command \"" + words.front() + "\"" + suggestion(words.front(), path.back()->subcommands, ""));
+      throw usage_failure(path, "unknown command \"" + word + "\"" + suggestion(word, path.back()->subcommands, ""));
     }
-    words.erase(words.begin());
   }
+  return positional;
 }
 
 }  // namespace
