@@ -25,7 +25,7 @@ TEST(Duration, ReadsGosForms) {
 
 TEST(Duration, RefusesWhatGoRefuses) {
   for (const char* text :
-       {"", "5", "s", ".s", "1x", "1 s", "-", "--1s", "1s-", "3000000h", "99999999999999999999s", "1m5"}) {
+       {"", "5", "s", ".s", "1x", "1 s", "-", "--1s", "1s-", "3000000h", "99999999999999999999s", "1m5", "inf"}) {
     EXPECT_EQ(parse_duration(text), std::nullopt) << text;
   }
 }
