@@ -19,19 +19,6 @@ void append_escape(std::string& out, uint32_t code_point) {
   }
 }
 
-// `sequence` is one well-formed character of several bytes.
-uint32_t code_point_of(std::string_view sequence) {
-  uint32_t value = static_cast<unsigned char>(sequence[0]) & (0x7fU >> sequence.size());
-  for (const char c : sequence.substr(1)) value = value << 6 | (static_cast<unsigned char>(c) & 0x3fU);
-  return value;
-}
-
-// C1 controls, line and paragraph separators, and the characters that change the direction of text.
-bool alters_display(uint32_t c) {
-  return c <= 0x9f || c == 0x61c || c == 0x200e || c == 0x200f || (c >= 0x2028 && c <= 0x202e) ||
-         (c >= 0x2066 && c <= 0x2069);
-}
-
 }  // namespace
 
 void append_json_string(std::string& out, std::string_view text, JsonStyle style) {
@@ -45,7 +32,7 @@ void append_json_string(std::string& out, std::string_view text, JsonStyle style
       continue;
     }
     const size_t length = c < 0x80 ? 1 : utf8_sequence(text.substr(i));
-    if (length > 1 && (style == JsonStyle::kWire || !alters_display(code_point_of(text.substr(i, length))))) {
+    if (length > 1 && (style == JsonStyle::kWire || !alters_display(first_code_point(text.substr(i))))) {
       i += length;
       continue;
     }
@@ -53,7 +40,7 @@ void append_json_string(std::string& out, std::string_view text, JsonStyle style
     if (length == 0) {
       out += style == JsonStyle::kLog ? "\\ufffd" : "\xef\xbf\xbd";
     } else {
-      append_escape(out, length == 1 ? c : code_point_of(text.substr(i, length)));
+      append_escape(out, length == 1 ? c : first_code_point(text.substr(i)));
     }
     copied = i += std::max<size_t>(length, 1);
   }

@@ -11,6 +11,7 @@
 #include <cwchar>
 
 #include "base/log_queue.h"
+#include "base/utf8.h"
 #include "ctl/output/failure.h"
 
 namespace ctl {
@@ -22,18 +23,12 @@ struct Character {
   wchar_t code = 0;
 };
 
-// Unicode's control characters (Cc), its Bidi_Control characters, and the line and paragraph separators.
-bool is_control_code(wchar_t code) {
-  return code < 0x20 || (code >= 0x7F && code <= 0x9F) || code == 0x61C || code == 0x200E || code == 0x200F ||
-         (code >= 0x2028 && code <= 0x202E) || (code >= 0x2066 && code <= 0x2069);
-}
-
 Character first_character(std::string_view text) {
   wchar_t code = 0;
   std::mbstate_t state{};
   const std::size_t bytes = std::mbrtowc(&code, text.data(), text.size(), &state);
   if (bytes == 0 || bytes > text.size()) return {};
-  return {.bytes = bytes, .columns = is_control_code(code) ? -1 : wcwidth(code), .code = code};
+  return {.bytes = bytes, .columns = alters_display(code) ? -1 : wcwidth(code), .code = code};
 }
 
 std::string escape_byte(char byte) {
@@ -101,7 +96,7 @@ std::string escape_json(std::string_view json) {
     json.remove_prefix(plain);
     if (json.empty()) return text;
     const Character character = first_character(json);
-    if (character.code != 0 && is_control_code(character.code)) {
+    if (character.code != 0 && alters_display(character.code)) {
       text += "\\u" + pad_left(hex_id(character.code), 4, '0');
     } else {
       text += json.substr(0, character.bytes);

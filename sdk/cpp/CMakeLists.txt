@@ -17,6 +17,7 @@ endif()
 if(NOT TARGET tl::expected)
   find_path(CONCLAVE_EXPECTED_INCLUDE_DIR tl/expected.hpp REQUIRED NO_CACHE)  # Debian: libexpected-dev
 endif()
+find_path(CONCLAVE_UTFCPP_INCLUDE_DIR utf8/unchecked.h PATH_SUFFIXES utf8cpp REQUIRED DOC "Headers of utfcpp (Debian: libutfcpp-dev)")
 
 # Adds directories of src/ to a target. In a unity build they form one translation unit.
 function(conclave_sdk_sources target group)
@@ -47,6 +48,7 @@ conclave_sdk_sources(conclave_sdk views watch keeper discovery informer)
 conclave_sdk_sources(conclave_sdk document document)
 conclave_sdk_sources(conclave_sdk config config)
 conclave_sdk_sources(conclave_sdk age age)
+target_include_directories(conclave_sdk SYSTEM PRIVATE ${CONCLAVE_UTFCPP_INCLUDE_DIR})
 target_link_libraries(conclave_sdk PUBLIC Threads::Threads
   PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> OpenSSL::SSL OpenSSL::Crypto)
 if(CONCLAVE_TRANSPORT STREQUAL cpprestsdk)

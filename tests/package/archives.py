@@ -69,7 +69,7 @@ def check_notices(top: Path, sysroot: Path = Path("/")) -> None:
     assert libraries
     owned = subprocess.check_output([*query, "--search", *(f"*-linux-gnu/{file.name}" for file in libraries)], text=True)
     bundled = {line.split(":")[0] for line in owned.splitlines() if not re.match(r"diversion |\S+-cross:", line)}
-    compiled_in = {"libdtl-dev", "libexpected-dev", "libtomlplusplus-dev", "nlohmann-json3-dev"}
+    compiled_in = {"libdtl-dev", "libexpected-dev", "libtomlplusplus-dev", "libutfcpp-dev", "nlohmann-json3-dev"}
     for package in bundled | compiled_in:
         assert (sysroot / f"usr/share/doc/{package}/copyright").read_text().strip() in text, package
         source = subprocess.check_output([*query, "-Wf", "${source:Package}=${source:Version}\n", package], text=True)

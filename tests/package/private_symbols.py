@@ -3,7 +3,7 @@
     private_symbols.py ARCHIVE...
 
 The linker keeps one definition of each global symbol. A symbol is safe if it names one of Conclave's namespaces, which
-include its renamed copies of Boost, nlohmann/json and toml++, or if it belongs to the libraries of the public interface.
+include its renamed copies of Boost, nlohmann/json, toml++ and utfcpp, or if it belongs to the libraries of the public interface.
 """
 import re
 import subprocess
@@ -15,7 +15,7 @@ INTERFACE = re.compile(r"_Z(T[VIS]|T[hv][n0-9_]+|GV)?[ZNKRPOF]*(S[tabsiod]|9__gn
 # Placement new and delete, type information of pointer and function types, and the compiler's helpers.
 LANGUAGE = re.compile(r"_Z(nw|na|dl|da)|_ZT[IS](P|K?F)|DW\.ref\.|__clang_call_terminate$")
 # A template of any library is shared code if one of its arguments is a type in the application's namespaces.
-SHARED_NAMESPACE = re.compile(r"(?<!\w)(boost|nlohmann|toml)::")
+SHARED_NAMESPACE = re.compile(r"(?<!\w)(boost|nlohmann|toml|utf8)::")
 
 
 def global_symbols(archives: list[str], *options: str) -> list[str]:

@@ -2,7 +2,7 @@
 # The SDK built on its own: installed, and inside a project that provides its dependencies.
 # shellcheck source=tests/toolchains/common.sh
 . "$(dirname "$0")/common.sh"
-# The build has only the four required libraries. A variable that is already set ends the search for an optional one.
+# The build has only the required libraries. A variable that is already set ends the search for an optional one.
 set -- "-DCMAKE_PREFIX_PATH=$prefix;$work/installed" -DCONCLAVE_TOMLPLUSPLUS_INCLUDE_DIR=OFF
 for library in pcre2-32 yaml; do set -- "$@" "-DCONCLAVE_${library}_LIBRARY=OFF"; done
 

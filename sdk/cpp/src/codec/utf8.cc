@@ -1,31 +1,29 @@
 #include "codec/utf8.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "conclave/text.h"
 
+// The application may use another version of utfcpp, so this copy has its own namespace.
+#define utf8 conclave_utf8
+#include <utf8/unchecked.h>
+#undef utf8
+
 namespace conclave::inline v1 {
 
-std::size_t internal::utf8_character_length(std::string_view text) {
-  const auto first = static_cast<unsigned char>(text.front());
-  if (first < 0x80) return 1;
-  if (first < 0xC2 || first > 0xF4) return 0;
-  const std::size_t length = first < 0xE0 ? 2 : first < 0xF0 ? 3 : 4;
-  if (text.size() < length || !std::ranges::all_of(text.substr(1, length - 1), is_utf8_continuation)) return 0;
-  const auto second = static_cast<unsigned char>(text[1]);
-  const bool overlong = (first == 0xE0 && second < 0xA0) || (first == 0xF0 && second < 0x90);
-  const bool not_a_character = (first == 0xED && second > 0x9F) || (first == 0xF4 && second > 0x8F);
-  return overlong || not_a_character ? 0 : length;
+std::size_t internal::utf8_prefix_length(std::string_view text) {
+  return static_cast<std::size_t>(conclave_utf8::find_invalid(text.begin(), text.end()) - text.begin());
 }
 
-std::size_t internal::utf8_prefix_length(std::string_view text) {
-  std::size_t offset = 0;
-  while (offset < text.size()) {
-    const std::size_t length = utf8_character_length(text.substr(offset));
-    if (length == 0) break;
-    offset += length;
-  }
-  return offset;
+std::size_t internal::utf8_character_length(std::string_view text) {
+  auto end = text.begin();
+  if (utf8_prefix_length(text.substr(0, 4)) > 0) conclave_utf8::unchecked::next(end);
+  return static_cast<std::size_t>(end - text.begin());
+}
+
+void internal::append_utf8(std::string& out, char32_t code_point) {
+  conclave_utf8::unchecked::append(code_point, std::back_inserter(out));
 }
 
 bool internal::is_control_character(std::string_view character) {

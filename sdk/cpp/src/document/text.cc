@@ -12,13 +12,6 @@ bool is_invisible(std::string_view character) {
   return is_control_character(character) || character == "\xC2\xA0" || character == kByteOrderMark;
 }
 
-void append_utf8(std::string& out, char32_t code_point) {
-  constexpr unsigned kLeadBits[] = {0, 0xC0, 0xE0, 0xF0};
-  unsigned following = code_point < 0x80 ? 0 : code_point < 0x800 ? 1 : code_point < 0x10000 ? 2 : 3;
-  out += static_cast<char>(kLeadBits[following] | (code_point >> (6 * following)));
-  while (following-- > 0) out += static_cast<char>(0x80U | ((code_point >> (6 * following)) & 0x3FU));
-}
-
 std::u16string utf16_units(std::string_view bytes, bool big_endian) {
   std::u16string units;
   for (std::size_t i = 0; i + 1 < bytes.size(); i += 2) {
