@@ -11,16 +11,17 @@ ELECTION = ELECTION_MS / 1000
 EVERYTHING = {"key": b64("\0"), "range_end": b64("\0")}
 
 
-def eventually(condition, seconds, what):
-    """The first true answer of `condition`. No answer counts as no; so does a failed assertion until the end."""
+def eventually(condition, seconds, what, tolerated=(OSError, ValueError, http.client.HTTPException, AssertionError)):
+    """The first true result of `condition`; a `tolerated` exception counts as false. `what` may be a function."""
     end, last = time.monotonic() + seconds, None
     while True:
         try:
             if answer := condition():
                 return answer
-        except (OSError, ValueError, http.client.HTTPException, AssertionError) as error:
+        except tolerated as error:
             last = error
         if time.monotonic() > end:
+            what = what() if callable(what) else what
             raise AssertionError(f"not within {seconds:.1f} s: {what}" + (f" ({last})" if last else ""))
         time.sleep(0.01)
 

@@ -8,6 +8,7 @@ Needs a Docker engine on this machine.
 """
 import argparse, datetime, http.client, json, os, re, shutil, socket, ssl, subprocess, sys, tempfile, time, uuid
 
+from cluster import eventually
 from ports import reserve_port
 from server import b64, unb64
 
@@ -41,14 +42,7 @@ def call(port, path, body=None, timeout=8, tls=None, headers=None, method="POST"
 
 
 def until(what, seconds=READY_SECONDS):
-    """Asks again until it is so; gives what it was and how long that took."""
-    begin = time.monotonic()
-    while True:
-        found = what()
-        if found:
-            return found, time.monotonic() - begin
-        assert time.monotonic() < begin + seconds, f"not within {seconds} s: {what.__name__}"
-        time.sleep(0.02)
+    return eventually(what, seconds, what.__name__, tolerated=())
 
 
 def put(port, key, value):
@@ -162,7 +156,9 @@ class Compose:
         return address(self.container(name))
 
     def wait_healthy(self, names=NAMES):
-        return until(lambda: all(healthy(self.ports[name]) for name in names))[1]
+        begin = time.monotonic()
+        until(lambda: all(healthy(self.ports[name]) for name in names))
+        return time.monotonic() - begin
 
     def status(self, name):
         return call(self.ports[name], "/v3/maintenance/status", {}, timeout=2)[1]
@@ -182,7 +178,7 @@ class Compose:
             answers = [call(self.ports[name], "/v3/maintenance/hashkv", {"revision": revision}) for name in NAMES]
             return all(status == 200 for status, _ in answers) and [answer for _, answer in answers]
 
-        (found, _) = until(hashes)
+        found = until(hashes)
         assert len({(a["hash"], a["compact_revision"], a["hash_revision"]) for a in found}) == 1, found
         return found[0]["hash"]
 
@@ -202,10 +198,12 @@ def write(cluster, expected, prefix, names):
 
 
 def kill_leader(cluster, expected):
-    leader, _ = until(cluster.leader)
+    leader = until(cluster.leader)
     rest = [name for name in NAMES if name != leader]
     run("docker", "kill", cluster.container(leader))
-    _, took = until(lambda: put(cluster.ports[rest[0]], "after", "1")[0] == 200)
+    killed = time.monotonic()
+    until(lambda: put(cluster.ports[rest[0]], "after", "1")[0] == 200)
+    took = time.monotonic() - killed
     expected["after"] = "1"
     assert get(cluster.ports[rest[1]], "after") == "1", "acknowledged by one, not read at the other"
     print(f"the leader's container killed: written through another after {took:.1f} s")

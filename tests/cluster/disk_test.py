@@ -6,6 +6,7 @@ file stands in for it: writes beyond it fail. The first line says which it is.
 """
 import contextlib, glob, http.client, json, os, resource, shutil, signal, subprocess, sys, tempfile, time
 
+from cluster import eventually
 from server import Server, b64, unb64
 
 MOUNTED = "CONCLAVE_TEST_TMPFS"
@@ -71,18 +72,6 @@ class FileSizeLimit:
 
     def remove(self):
         shutil.rmtree(self.folder)
-
-
-def eventually(condition, seconds, what):
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        try:
-            if condition():
-                return
-        except (OSError, ValueError, http.client.HTTPException):
-            pass
-        time.sleep(0.01)
-    raise AssertionError(f"not within {seconds} s: {what}")
 
 
 def get(server, path, timeout=5):

@@ -1,6 +1,8 @@
 """One write after the other, to see for how long there is none: what a client notices of a fault."""
 import http.client, random, threading, time
 
+from cluster import eventually
+
 PATIENCE = 0.5  # then it asks another member
 
 
@@ -39,7 +41,5 @@ class Pulse(threading.Thread):
 
     def wait_for(self, count, seconds):
         """So many more."""
-        end, until = time.monotonic() + seconds, self.count + count
-        while self.count < until:
-            assert time.monotonic() < end, f"only {self.count - until + count} of {count} writes within {seconds:.1f} s"
-            time.sleep(0.002)
+        goal = self.count + count
+        eventually(lambda: self.count >= goal, seconds, lambda: f"{count} writes; {goal - self.count} are missing")

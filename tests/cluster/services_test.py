@@ -6,18 +6,14 @@ services_test.py PROGRAM [CASE...]
 """
 import base64, hashlib, json, os, select, shutil, signal, subprocess, sys, threading, time
 
-from cluster import Cluster
+from cluster import Cluster, eventually
 from server import Server, b64, unb64
 
 SECONDS = 20  # upper limit of waits on a machine that is busy
 
 
 def wait_for(what, check, seconds=SECONDS):
-    end = time.monotonic() + seconds
-    while not (found := check()):
-        assert time.monotonic() < end, f"not within {seconds} s: {what}"
-        time.sleep(0.01)
-    return found
+    return eventually(check, seconds, what, tolerated=())
 
 
 def call(server, path, body):

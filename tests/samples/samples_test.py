@@ -5,6 +5,7 @@ Each folder of SAMPLES has a function of its name here; their programs lie besid
 import os, re, signal, subprocess, sys, tempfile, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
+from cluster import eventually
 from server import Server, b64, unb64
 
 LIMIT = 60  # seconds for anything to come true on a busy machine
@@ -46,10 +47,7 @@ class Programs:
 
 
 def until(ready, what):
-    end = time.monotonic() + LIMIT
-    while not ready():
-        assert time.monotonic() < end, what()
-        time.sleep(0.02)
+    eventually(ready, LIMIT, what, tolerated=())
 
 
 class World:

@@ -8,6 +8,7 @@ and exit with 1; it is started again, as a service manager would.
 import os, signal, subprocess, sys, threading, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
+from cluster import eventually
 from server import Server, b64, unb64
 
 LIMIT = 60  # seconds for anything to come true on a busy machine
@@ -42,12 +43,7 @@ class Supervised:
 
 
 def until(what, ready, programs):
-    end = time.monotonic() + LIMIT
-    while time.monotonic() < end:
-        if ready():
-            return
-        time.sleep(0.02)
-    sys.exit(f"{what}: not within {LIMIT} s\n" + "\n".join(program.fate() for program in programs))
+    eventually(ready, LIMIT, lambda: "\n".join([what, *(program.fate() for program in programs)]), tolerated=())
 
 
 def main(server_program, folder, delay):
