@@ -3,6 +3,7 @@
 add_library(conclave_testing STATIC
   testing/cluster.cc
   testing/member.cc
+  testing/server_process.cc
   testing/wires.cc
 )
 add_library(conclave::testing ALIAS conclave_testing)

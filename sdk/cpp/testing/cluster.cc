@@ -278,7 +278,10 @@ Status Cluster::restart_all() {
 void Cluster::pause(int member) { impl_->member(member).pause(); }
 void Cluster::resume(int member) { impl_->member(member).resume(); }
 
-void Cluster::black_hole(int member) { impl_->wires().black_hole(impl_->member(member).number()); }
+void Cluster::black_hole(int member) {
+  impl_->wires().black_hole(impl_->member(member).number());
+  impl_->wires().silence(member);
+}
 void Cluster::black_hole_all() {
   for (int i = 0; i < size(); ++i) black_hole(i);
 }

@@ -1,15 +1,12 @@
 #include "member.h"
 
 #include <dirent.h>
-#include <fcntl.h>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
 #include <poll.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -24,8 +21,6 @@ namespace conclave::testing {
 namespace {
 
 constexpr std::chrono::seconds kLookMax{1};
-constexpr std::chrono::seconds kStopMax{10};  // then it is killed
-constexpr int kStopPollMs = 5;
 
 std::string url(std::uint16_t port) { return "http://127.0.0.1:" + std::to_string(port); }
 
@@ -63,20 +58,6 @@ std::uint32_t inode_of(std::uint16_t from, std::uint16_t to) {
                         ::recv(fd, &answer, sizeof answer, 0) > 0 && answer.head.nlmsg_type == SOCK_DIAG_BY_FAMILY;
   ::close(fd);
   return answered ? answer.socket.idiag_inode : 0;
-}
-
-// After fork: nothing but system calls. The server must not outlive the thread that starts it.
-[[noreturn]] void become(char* const* arguments, const char* log, pid_t parent) {
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (::getppid() != parent) ::_exit(1);
-  sigset_t none;
-  sigemptyset(&none);
-  ::sigprocmask(SIG_SETMASK, &none, nullptr);
-  const int fd = ::open(log, O_WRONLY | O_CREAT | O_APPEND, 0600);
-  ::dup2(fd, STDOUT_FILENO);
-  ::dup2(fd, STDERR_FILENO);
-  ::execv(arguments[0], arguments);
-  ::_exit(127);
 }
 
 }  // namespace
@@ -125,8 +106,8 @@ std::string Member::log() const {
 
 bool Member::owns(std::uint16_t from, std::uint16_t to) const {
   const std::uint32_t inode = inode_of(from, to);
-  const std::string folder = "/proc/" + std::to_string(process_) + "/fd";
-  DIR* open = inode == 0 || process_ < 0 ? nullptr : ::opendir(folder.c_str());
+  const std::string folder = "/proc/" + std::to_string(process_.id()) + "/fd";
+  DIR* open = inode == 0 || !running() ? nullptr : ::opendir(folder.c_str());
   if (open == nullptr) return false;
   const std::string socket = "socket:[" + std::to_string(inode) + "]";
   bool found = false;
@@ -145,16 +126,7 @@ void Member::spawn(const std::vector<std::string>& command) {
                    {"--name=" + name(), "--data-dir=" + data(), "--listen-client-urls=" + url(port_.number()),
                     "--advertise-client-urls=" + endpoint_, "--listen-peer-urls=" + url(peer_port_.number()),
                     "--initial-advertise-peer-urls=" + peer_url_});
-  std::vector<char*> argv;
-  for (std::string& argument : arguments) argv.push_back(argument.data());
-  argv.push_back(nullptr);
-  const std::string log = folder_ + "/log";
-  const pid_t parent = ::getpid();
-  wires_.run([&] {  // the kernel ends the server together with the thread that started it
-    const pid_t process = ::fork();
-    if (process == 0) become(argv.data(), log.c_str(), parent);
-    process_ = process;
-  });
+  wires_.run([&] { process_.start(arguments, folder_ + "/log"); });  // that thread lives as long as the cluster
   wires_.open(peer_door_, peer_port_.number());
   admitted_ = false;
 }
@@ -166,41 +138,15 @@ Member::Look Member::look() {
     if (!std::exchange(admitted_, true)) wires_.open(client_door_, port_.number());
     return answer->status == 200 ? Look::kServes : Look::kAnswers;
   }
-  siginfo_t ended{};
-  if (process_ > 0 &&
-      (::waitid(P_PID, static_cast<id_t>(process_), &ended, WEXITED | WNOHANG | WNOWAIT) != 0 || ended.si_pid == 0))
-    return Look::kNotYet;
-  return Look::kEnded;
+  return process_.exited() ? Look::kEnded : Look::kNotYet;
 }
 
 void Member::end(int signal) {
-  if (process_ < 0) return;
+  if (!running()) return;
   wires_.shut(client_door_);
   wires_.shut(peer_door_);
-  if (paused_ && signal != SIGKILL) resume();
-  paused_ = false;
-  ::kill(process_, signal);
-  const auto until = std::chrono::steady_clock::now() + kStopMax;
-  while (true) {
-    const pid_t ended = ::waitpid(process_, nullptr, signal == SIGKILL ? 0 : WNOHANG);
-    if (ended > 0 || (ended < 0 && errno != EINTR)) break;
-    ::poll(nullptr, 0, kStopPollMs);
-    if (signal != SIGKILL && std::chrono::steady_clock::now() >= until) ::kill(process_, signal = SIGKILL);
-  }
-  process_ = -1;
+  process_.end(signal);
   wires_.hang_up(number_);
-}
-
-void Member::pause() {
-  if (process_ < 0) return;
-  ::kill(process_, SIGSTOP);
-  ::waitpid(process_, nullptr, WUNTRACED);  // all its threads stand still now
-  paused_ = true;
-}
-
-void Member::resume() {
-  if (process_ > 0) ::kill(process_, SIGCONT);
-  paused_ = false;
 }
 
 Result<internal::Json> Member::call(const std::string& path, const internal::Json& body, Deadline until) const {

@@ -1,9 +1,6 @@
 // One member of a testing::Cluster: its program, its data, and its doors in the wires.
 #pragma once
 
-#include <sys/types.h>
-
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -13,6 +10,7 @@
 #include "codec/json.h"
 #include "conclave/result.h"
 #include "reserved_port.h"
+#include "server_process.h"
 #include "wires.h"
 
 namespace conclave::testing {
@@ -40,8 +38,8 @@ class Member {
   std::string data() const { return folder_ + "/data"; }
   std::string log() const;
 
-  bool running() const { return process_ > 0; }  // as far as we did not end it
-  bool paused() const { return paused_; }
+  bool running() const { return process_.id() > 0; }  // as far as we did not end it
+  bool paused() const { return process_.paused(); }
   bool owns(std::uint16_t from, std::uint16_t to) const;  // the socket that is bound to `from` and connected to `to`
 
   // `command` without the flags for ports and data.
@@ -49,8 +47,8 @@ class Member {
   enum class Look : std::uint8_t { kNotYet, kAnswers, kServes, kEnded };
   Look look();  // within a second
   void end(int signal);
-  void pause();
-  void resume();
+  void pause() { process_.pause(); }
+  void resume() { process_.resume(); }
 
   // The gateway's answer, asked past the wires; its error texts are the server's.
   Result<internal::Json> call(const std::string& path, const internal::Json& body, Deadline until) const;
@@ -65,8 +63,7 @@ class Member {
   const std::string peer_url_;
   const ReservedPort port_;  // behind the proxies
   const ReservedPort peer_port_;
-  std::atomic<pid_t> process_{-1};
-  bool paused_ = false;
+  ServerProcess process_;
   bool admitted_ = false;  // clients, in this life
 };
 

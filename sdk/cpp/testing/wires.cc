@@ -56,8 +56,8 @@ void close_fd(int& fd) {
 
 }  // namespace
 
-Wires::Wires(std::function<int(std::uint16_t, std::uint16_t)> who)
-    : who_(std::move(who)), wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+Wires::Wires(std::function<int(std::uint16_t, std::uint16_t)> who, Filter filter)
+    : who_(std::move(who)), filter_(std::move(filter)), wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   if (wake_ < 0) no_socket();
   try {
     thread_ = internal::start_thread("conclave-wires", [this] { work(); });
@@ -77,6 +77,7 @@ Wires::~Wires() {
   for (Door& door : doors_) {
     close_fd(door.listening);
     close_fd(door.reserved);
+    close_fd(door.backlog_filler);
   }
   for (Connection& connection : connections_) close(connection);
   ::close(wake_);
@@ -135,6 +136,25 @@ int Wires::connections(int door) {
   return count;
 }
 
+int Wires::open_connections() {
+  int count = 0;
+  run([&] { count = static_cast<int>(connections_.size()); });
+  return count;
+}
+
+// The kernel ignores a connection request while the listener's backlog is full.
+void Wires::stall(int number, bool on) {
+  run([&] {
+    Door& door = doors_.at(static_cast<std::size_t>(number));
+    close_fd(door.backlog_filler);
+    if (::listen(door.listening, on ? 0 : kBacklog) != 0) no_socket();
+    if (!on) return;
+    door.backlog_filler = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const sockaddr_in address = loopback(door.port);
+    if (::connect(door.backlog_filler, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) no_socket();
+  });
+}
+
 void Wires::open(int number, std::uint16_t to) {
   run([&] {
     Door& door = doors_.at(static_cast<std::size_t>(number));
@@ -162,8 +182,11 @@ void Wires::hang_up(int member) {
 }
 
 void Wires::black_hole(int member) {
+  run([&] { holes_.at(static_cast<std::size_t>(member)) = true; });
+}
+
+void Wires::silence(int member) {
   run([&] {
-    holes_.at(static_cast<std::size_t>(member)) = true;
     for (Connection& connection : connections_)
       if (connection.from == kClient && connection.to == member) connection.dead = true;
   });
@@ -237,13 +260,14 @@ bool Wires::flush(Connection& connection, int end) {
   return true;
 }
 
-bool Wires::forward(Connection& connection, int end, short events) {
+bool Wires::forward(Connection& connection, int end, short events) const {
   if ((events & POLLOUT) != 0 && !flush(connection, 1 - end)) return false;
   if ((events & (POLLIN | POLLHUP | POLLERR)) == 0 || !connection.waiting[end].empty()) return true;
   char buffer[kPieceBytes];
   const ssize_t got = ::recv(connection.ends[end], buffer, sizeof buffer, 0);
   if (got <= 0) return got < 0 && (errno == EAGAIN || errno == EINTR);
   connection.waiting[end].assign(buffer, static_cast<std::size_t>(got));
+  if (filter_ && !filter_(connection.waiting[end], end == 0, connection.ends[1])) return false;
   return flush(connection, end);
 }
 
@@ -255,7 +279,8 @@ void Wires::work() {
   while (true) {
     std::vector<pollfd> fds{{wake_, POLLIN, 0}};
     std::vector<Polled> polled;
-    for (const Door& door : doors_) fds.push_back({door.listening, POLLIN, 0});  // -1 is passed over
+    for (const Door& door : doors_)
+      fds.push_back({door.backlog_filler < 0 ? door.listening : -1, POLLIN, 0});  // -1 is passed over
     const std::size_t doors = doors_.size();
     for (auto it = connections_.begin(); it != connections_.end(); ++it) {
       for (int end = 0; end < 2; ++end) {

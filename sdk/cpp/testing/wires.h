@@ -23,7 +23,9 @@ class Wires {
  public:
   // `who` names the member that owns the local socket with this port, dialled to the second one, or kClient. It runs on
   // the thread, for connections to doors between members only.
-  explicit Wires(std::function<int(std::uint16_t from, std::uint16_t to)> who);
+  // `filter` also runs there, and may change each piece that was read. False closes the connection.
+  using Filter = std::function<bool(std::string& piece, bool is_request, int server_socket)>;
+  explicit Wires(std::function<int(std::uint16_t from, std::uint16_t to)> who, Filter filter = nullptr);
   ~Wires();  // all connections are closed
   Wires(const Wires&) = delete;
   Wires& operator=(const Wires&) = delete;
@@ -39,10 +41,13 @@ class Wires {
   // The member's program has ended: its connections do before this returns, after what it said last.
   void hang_up(int member);
 
-  void black_hole(int member);  // client connections are dead for good, and new ones from the start
-  void cut(int member);         // what is said between it and other members waits
+  void stall(int door, bool on);  // while it is on, the kernel does not establish new connections
+  void black_hole(int member);    // new client connections carry nothing
+  void silence(int member);       // neither do the open ones, permanently
+  void cut(int member);           // what is said between it and other members waits
   void heal();
   int connections(int door);  // ever accepted
+  int open_connections();
 
  private:
   struct Door {
@@ -53,6 +58,7 @@ class Wires {
     std::uint16_t port = 0;
     std::uint16_t to = 0;
     int accepted = 0;
+    int backlog_filler = -1;  // a connection, while the door is stalled
   };
   struct Connection {
     int ends[2] = {-1, -1};  // the one that dialled, the server
@@ -67,11 +73,12 @@ class Wires {
   void accept(Door& door);
   bool held(const Connection& connection) const;
   short wanted(const Connection& connection, int end) const;
-  static bool forward(Connection& connection, int end, short events);
+  bool forward(Connection& connection, int end, short events) const;
   static bool flush(Connection& connection, int end);
   static void close(Connection& connection);
 
   const std::function<int(std::uint16_t, std::uint16_t)> who_;
+  const Filter filter_;
   int wake_ = -1;
   std::mutex mutex_;  // of tasks_ and stop_; all else belongs to the thread
   std::vector<std::function<void()>> tasks_;

@@ -1,24 +1,18 @@
 #include "support/test_server.h"
 
-#include <arpa/inet.h>
-#include <fcntl.h>
-#include <netinet/in.h>
 #include <poll.h>
-#include <signal.h>
-#include <sys/prctl.h>
-#include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <deque>
 #include <filesystem>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "client/identity/identity.h"
+#include "sdk/cpp/testing/member.h"
 #include "support/test_paths.h"
 
 namespace conclave::testing {
@@ -33,22 +27,6 @@ constexpr int kPollMs = 10;
 [[noreturn]] void give_up(const std::string& why) {
   std::fprintf(stderr, "test server: %s\n", why.c_str());
   std::exit(1);
-}
-
-bool healthy(std::uint16_t port) {
-  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  const sockaddr_in address = loopback(port);
-  bool ok = false;
-  if (::connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0) {
-    constexpr std::string_view kRequest = "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
-    pollfd wait{fd, POLLIN, 0};
-    char answer[64] = {};
-    ok = ::send(fd, kRequest.data(), kRequest.size(), MSG_NOSIGNAL) > 0 && ::poll(&wait, 1, 1000) == 1 &&
-         ::recv(fd, answer, sizeof answer - 1, 0) > 0 &&
-         std::string_view(answer).find(" 200 ") != std::string_view::npos;
-  }
-  ::close(fd);
-  return ok;
 }
 
 }  // namespace
@@ -114,42 +92,21 @@ void TestServer::spawn() {
     arguments.push_back("--listen-metrics-urls=http://127.0.0.1:" + std::to_string(health_port_));
   }
   arguments.insert(arguments.end(), server_.arguments.begin(), server_.arguments.end());
-  const std::string log = folder_ + "/log";
-  std::vector<char*> argv;
-  for (const std::string& argument : arguments) argv.push_back(const_cast<char*>(argument.c_str()));
-  argv.push_back(nullptr);
-  const pid_t parent = ::getpid();
-  process_ = ::fork();
-  if (process_ < 0) give_up("fork failed");
-  if (process_ > 0) return;
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (::getppid() != parent) ::_exit(1);
-  sigset_t none;
-  sigemptyset(&none);
-  ::sigprocmask(SIG_SETMASK, &none, nullptr);
-  const int fd = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600);
-  ::dup2(fd, STDOUT_FILENO);
-  ::dup2(fd, STDERR_FILENO);
-  ::execv(argv[0], argv.data());
-  ::_exit(127);
+  process_.start(std::move(arguments), folder_ + "/log");
 }
 
 void TestServer::wait_healthy() const {
   const auto until = std::chrono::steady_clock::now() + kStartMax;
   while (std::chrono::steady_clock::now() < until) {
-    if (healthy(health_port_)) return;
-    if (::waitpid(process_, nullptr, WNOHANG) == process_) give_up(program_ + " ended; log in " + folder_ + "/log");
+    const auto health = ask(health_port_, "/health", {}, std::chrono::steady_clock::now() + std::chrono::seconds(1));
+    if (health && health->status == 200) return;
+    if (process_.exited()) give_up(program_ + " ended; log in " + folder_ + "/log");
     ::poll(nullptr, 0, kPollMs);
   }
   give_up(program_ + " is not healthy in time; log in " + folder_ + "/log");
 }
 
-void TestServer::kill() {
-  if (process_ < 0) return;
-  ::kill(process_, SIGKILL);
-  ::waitpid(process_, nullptr, 0);
-  process_ = -1;
-}
+void TestServer::kill() { process_.end(SIGKILL); }
 
 void TestServer::back_up() const {
   std::filesystem::remove_all(folder_ + "/copy");
@@ -165,12 +122,5 @@ void TestServer::replace() {
   std::filesystem::remove_all(folder_ + "/data");
   token_ += "-next";
 }
-
-void TestServer::pause() {
-  ::kill(process_, SIGSTOP);
-  ::waitpid(process_, nullptr, WUNTRACED);  // all its threads stand still now
-}
-
-void TestServer::resume() { ::kill(process_, SIGCONT); }
 
 }  // namespace conclave::testing

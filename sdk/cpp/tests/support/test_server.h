@@ -2,8 +2,6 @@
 // same ports and data, paused. Any program with etcd's flags: CONCLAVE_TEST_SERVER, else the one that was built.
 #pragma once
 
-#include <sys/types.h>
-
 #include <chrono>
 #include <cstdint>
 #include <string>
@@ -11,6 +9,7 @@
 
 #include "conclave/client.h"
 #include "sdk/cpp/testing/reserved_port.h"
+#include "sdk/cpp/testing/server_process.h"
 
 namespace conclave::testing {
 
@@ -53,10 +52,10 @@ class TestServer {
   ClientOptions options() const { return {.endpoints = {endpoint_}}; }
   Client client() const;
 
-  void kill();    // SIGKILL, and waits for its end
-  void start();   // again, with the data it had; waits until it is healthy
-  void pause();   // SIGSTOP
-  void resume();  // SIGCONT
+  void kill();                          // SIGKILL, and waits for its end
+  void start();                         // again, with the data it had; waits until it is healthy
+  void pause() { process_.pause(); }    // SIGSTOP
+  void resume() { process_.resume(); }  // SIGCONT
   // While it is killed: keeps a copy of the data; puts that copy in their place; begins anew as another cluster.
   void back_up() const;
   void restore() const;
@@ -77,7 +76,7 @@ class TestServer {
   std::string token_ = "first";
   std::uint16_t port_ = 0;
   std::uint16_t health_port_ = 0;  // always plain HTTP
-  pid_t process_ = -1;
+  ServerProcess process_;
 };
 
 // A port that refuses connections until the test program exits. Not thread-safe.
