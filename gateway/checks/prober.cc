@@ -191,6 +191,12 @@ void Prober::conclude(const SharedJob& job, const probe::Outcome& outcome, TimeP
 void Prober::review(const std::shared_ptr<const Catalog>& catalog, const std::string& own_key) {
   const TimePoint now = std::chrono::steady_clock::now();
   if (revising_ != 0 || now < next_review_.load()) return;
+  review_ports(catalog, now);
+  review_overrides(catalog);
+  review_unprobed(own_key, now);
+}
+
+void Prober::review_ports(const std::shared_ptr<const Catalog>& catalog, TimePoint now) {
   const bool users = has_users_();
   const auto changes = catalog == settled_[users].lock() ? PortChanges() : find_port_changes(*catalog, users);
   if (changes.empty()) settled_[users] = catalog;
@@ -205,7 +211,10 @@ void Prober::review(const std::shared_ptr<const Catalog>& catalog, const std::st
       return Effect{Effect::Kind::kChanged, use.is_taken() ? "is critical: " + use.health().reason : ""};
     });
   }
-  // Without heartbeats, nothing else would copy a changed override into the record.
+}
+
+// Without heartbeats, nothing else would copy a changed override into the record.
+void Prober::review_overrides(const std::shared_ptr<const Catalog>& catalog) {
   const auto steering = [](const conclave::Instance& of) { return std::tuple(of.draining, of.weight, of.usable()); };
   const auto before = std::exchange(reviewed_, catalog);
   for (const Service& service : catalog->services()) {
@@ -218,6 +227,9 @@ void Prober::review(const std::shared_ptr<const Catalog>& catalog, const std::st
         revise({catalog, definition}, [](StoredDefinition& /*stored*/) { return Effect{}; });
     }
   }
+}
+
+void Prober::review_unprobed(const std::string& own_key, TimePoint now) {
   const serve::MutexLock lock(mutex_);
   for (const auto& [key, job] : jobs_) {
     const Checks& checks = job->definition->checks;  // with a TTL check, heartbeats show whether the instance runs

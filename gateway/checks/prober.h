@@ -55,6 +55,9 @@ class Prober {
   void conclude(const SharedJob& job, const probe::Outcome& outcome, TimePoint started);
   // Every gateway reviews all instances, and the first write wins.
   void review(const std::shared_ptr<const Catalog>& catalog, const std::string& own_key);
+  void review_ports(const std::shared_ptr<const Catalog>& catalog, TimePoint now);
+  void review_overrides(const std::shared_ptr<const Catalog>& catalog);
+  void review_unprobed(const std::string& own_key, TimePoint now);
   void revise(std::shared_ptr<const StoredDefinition> seen, Edit edit);
   bool store(const std::string& own_key, const Definition& definition, const Edit& edit, TimePoint deadline);
   void report(const std::string& problem);
