@@ -4,7 +4,7 @@
 The full disk is a small tmpfs in a mount namespace of this test's own. Where that is not allowed the limit on the size of a
 file stands in for it: writes beyond it fail. The first line says which it is.
 """
-import contextlib, glob, http.client, json, os, resource, shutil, signal, subprocess, sys, tempfile, time
+import contextlib, glob, os, resource, shutil, signal, subprocess, sys, tempfile, time
 
 from cluster import eventually
 from server import Server, b64, unb64
