@@ -80,9 +80,8 @@ void apply_option(const Option& option, const OptionValues& values, Arguments& a
   value = *choice;
 }
 
-// If the first word is a known option, moves it and its value to `values`. The forms are those of etcdctl: --name
-// VALUE,
-// --name=VALUE, -n VALUE, -nVALUE and -n=VALUE. A flag has a value only after "=", and -ab stands for -a -b.
+// If the first word is a known option, moves it and its value to `values`. The forms are those of etcdctl:
+// --name VALUE, --name=VALUE, -n VALUE, -nVALUE and -n=VALUE. A flag has a value only after "=", and -ab is -a -b.
 bool take_option(const CommandPath& path, const std::vector<Option>& options, std::span<std::string>& words,
                  OptionValues& values) {
   std::string& word = words.front();

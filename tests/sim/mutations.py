@@ -212,7 +212,7 @@ class Copy:
         target, filters, _ = SUITES[suite]
         command = [os.path.join(self.build, "tests", target), f"--gtest_filter={filters}"]
         process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, cwd=self.build,
-                                   env={**os.environ, **variables}, start_new_session=True)
+                                   env={**os.environ, "CONCLAVE_MUTATED": "1", **variables}, start_new_session=True)
         try:
             output = process.communicate(timeout=SEED_SECONDS_MAX)[0].decode(errors="replace")
         except subprocess.TimeoutExpired:

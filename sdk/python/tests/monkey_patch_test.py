@@ -1,7 +1,7 @@
 """Libraries that patch the standard library: debugpy, gevent, grequests and eventlet."""
 import pytest
 
-IMPORT = "from conclave_sdk import Client, Error, Put"
+IMPORT = "from conclave_sdk import AsyncClient, Client, Error, Put"
 
 
 @pytest.mark.parametrize(("before_import", "after_import"), [

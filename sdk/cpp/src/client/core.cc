@@ -60,7 +60,7 @@ std::shared_ptr<Core> Core::create(ClientOptions options, std::shared_ptr<Secret
   core->endpoints_.set_logger(
       [raw = core.get()](LogLevel level, std::string text) { raw->log(level, std::move(text)); });
   if (core->login_) core->login_->attach(core);
-  if (core->secrets_) core->secrets_->set_reporter(weak_call(core.get(), &Core::log));
+  if (core->secrets_) core->secrets_->set_reporter(weak_call(core.get(), &Core::log_exactly));
   core->callbacks_->set_reporter(weak_call(core.get(), &Core::log_exactly, LogLevel::kWarning));
   core->connection_.start();
   if (core->follower_) core->follower_->start();

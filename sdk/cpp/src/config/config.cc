@@ -259,7 +259,7 @@ std::optional<Status> Reloader::Impl::recheck() {
   try {
     again = hooks_.recheck && hooks_.recheck();
   } catch (...) {
-    core().log(LogLevel::kWarning, hooks_.prefix + ": recheck threw an exception");
+    core().log_exactly(LogLevel::kWarning, hooks_.prefix + ": recheck threw an exception");
   }
   if (!applier_->refresh_identities().value_or(false) && !again) return std::nullopt;
   return apply_view(*applied_view_, again);

@@ -165,7 +165,10 @@ TEST_F(LockAsync, IsAnsweredHoweverItsSessionOrClientEnds) {
         waiting.wait();
         EXPECT_TRUE(session.lost().stop_requested());
       }
-      if (end == End::kClose) own.close().or_throw();
+      if (end == End::kClose) {
+        own.close().or_throw();
+        EXPECT_EQ(lock_async(Mutex(session, "l")).get().error().code, Code::kFailedPrecondition);
+      }
       if (end == End::kOrphan) session.orphan();
     }
     ASSERT_EQ(waiting.wait_for(0s), std::future_status::ready);

@@ -27,7 +27,12 @@ class PendingResult {
       std::move(done)(fail(Core::forked_error()));
       return nullptr;
     }
-    auto slot = done.runs_on() == RunsOn::kFuture ? Result<std::shared_ptr<void>>() : core.admit_pending_call();
+    Result<std::shared_ptr<void>> slot;
+    if (done.runs_on() != RunsOn::kFuture) {
+      slot = core.admit_pending_call();
+    } else if (core.closed()) {
+      slot = fail(Core::closed_error());  // also for a lock, whose session would report kAborted
+    }
     auto pending = std::make_shared<PendingResult>(core, std::move(done), slot.value_or(nullptr));
     if (slot) return pending;
     pending->complete(fail(std::move(slot.error())));
