@@ -20,7 +20,7 @@ constexpr std::size_t kWorkOfParsing = 64;  // reading untyped text as a number
 constexpr std::size_t kBytesOfUnit = 16;
 constexpr std::size_t kRoundsOfSorting = 16;
 
-// docs/use/schemas.md has the rules of each mode.
+// docs/reference/schemas.md has the rules of each mode.
 enum class CheckMode : std::uint8_t {
   kTyped,     // exactly the specification
   kFlat,      // dotted names nest, and a text gets one type from all the schemas that apply to it
