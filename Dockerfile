@@ -14,11 +14,7 @@ COPY api api
 COPY base base
 COPY server server
 COPY sdk sdk
-COPY console console
-COPY gateway gateway
-COPY serve serve
-COPY probe probe
-COPY ctl ctl
+COPY conclavectl conclavectl
 RUN cmake --preset release -DCONCLAVE_PRODUCTS_ONLY=ON -DCONCLAVE_CONSOLE=ON -DCMAKE_UNITY_BUILD=ON \
     -DCMAKE_INSTALL_RPATH=/usr/local/lib/conclave \
  && cmake --build build --target conclave conclavectl --parallel "$(nproc)"

@@ -4,7 +4,7 @@ set -eu
 cd "$(dirname "$0")/.."
 files=$(mktemp)
 trap 'rm -f "$files"' EXIT
-find base server sdk serve probe console/backend gateway ctl samples bench tests -name '*.cc' -o -name '*.h' -o -name '*.c' >"$files"
+find base server sdk conclavectl samples bench tests -name '*.cc' -o -name '*.h' -o -name '*.c' >"$files"
 [ -s "$files" ] || { echo "no sources found" >&2; exit 1; }
 # Outputs are compared because clang-format 14 finds fault with a namespace comment and then writes the very same one.
 # Starting clang-format is slow, so a batch is checked file by file only if its output differs as a whole.

@@ -11,7 +11,7 @@ import re
 import sys
 import tempfile
 
-TREES = ("base", "api", "server", "sdk", "samples", "serve", "probe", "ctl", "console/backend", "gateway", "bench", "tests")
+TREES = ("base", "api", "server", "sdk", "samples", "conclavectl", "bench", "tests")
 INCLUDE = re.compile(r'^\s*#\s*include\s*(["<])([^">]+)[">]')
 TEST_FILE = re.compile(r"^test_|_(test|fuzz)\.(cc|h|c)$")
 TEST_SUPPORT = ["tests", "sdk/cpp/tests/support"]
@@ -76,10 +76,10 @@ def resolve(root, source, header):
     """The path of a quoted include of ours, relative to the root; None if it is not there (generated, or from outside)."""
     folder = os.path.dirname(source)
     parts = source.split("/")
-    places = [folder, "", "server"]
+    places = [folder, "", "server", "conclavectl"]
     if parts[0] == "tests":
         places.append("tests")
-    if parts[0] in ("sdk", "samples", "serve", "probe", "ctl", "console", "gateway", "tests", "bench"):
+    if parts[0] in ("sdk", "samples", "conclavectl", "tests", "bench"):
         places += ["sdk/cpp/include", "sdk/cpp/src", "sdk/cpp/tests", "sdk/c/include",
                    "sdk/yaml/include", "sdk/toml/include", "sdk/schema/include", "sdk/releases/include"]
     if source.startswith("sdk/releases/"):
@@ -107,7 +107,7 @@ def check_include(root, table, source, is_test, quote, header):
         return None
     target = resolve(root, source, header)
     if target is None:
-        return f'"{header}" is no file of ours (includes are relative to the root or to server/)' if quote == '"' else None
+        return f'"{header}" is no file of ours (includes are relative to the root, server/ or conclavectl/)' if quote == '"' else None
     if is_test_code(target) and not is_test:
         return f'"{header}" is test code'
     own, theirs = table.row(source), table.row(target)
@@ -170,8 +170,8 @@ def self_test():
         "server/wal/dice.cc": ("int operand(int);\nint a = operand(1);\nint b = rand();\n", 3, "rand("),
         "server/wal/wal_test.cc": ('#include "tests/sim/disk.h"\nvoid f() { usleep(1); }\n', None, None),
         "server/watch/hub_test.cc": ('#include "store/store.h"\n#include "apply/applier.h"\n', 2, "above or beside"),
-        "ctl/cli/private.cc": ("auto a = conclave::internal::parse_int(text);\n", 1, "::internal"),
-        "console/backend/private.cc": ("using namespace conclave;\ninternal::Access a;\n", 2, "internal::"),
+        "conclavectl/ctl/cli/private.cc": ("auto a = conclave::internal::parse_int(text);\n", 1, "::internal"),
+        "conclavectl/console/backend/private.cc": ("using namespace conclave;\ninternal::Access a;\n", 2, "internal::"),
         "server/store/store.h": ("", None, None),
         "tests/sim/disk.h": ("", None, None),
         "base/fine.h": ("inline auto f() { return std::chrono::system_clock::now(); }\n", None, None),

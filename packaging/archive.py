@@ -113,7 +113,7 @@ def write_archive(build: Path, server: Path | None, architecture: str, glibc: st
         if not re.search(f"Machine:.*{machine}", elf(program)):
             raise ArchiveError(f"{program} is not built for {architecture}")
     inputs = run("ninja", "-n", "-C", build, "-t", "inputs", *PROGRAMS).splitlines()
-    if "console/web/installed" not in inputs:
+    if "conclavectl/console/web/installed" not in inputs:
         raise ArchiveError(f"{build} is built without the console; configure it with -DCONCLAVE_CONSOLE=ON")
     libraries = needed_libraries(programs, [sysroot / prefix / triplet for prefix in ("usr/lib", "lib")])
     runtime = [Path(run(settings["CMAKE_CXX_COMPILER"], f"-print-file-name={name}").strip()) for name in COMPILER_LIBRARIES]
@@ -140,7 +140,7 @@ def write_archive(build: Path, server: Path | None, architecture: str, glibc: st
         (top / "README").write_text(README.format(version=version, architecture=architecture, glibc=glibc))
         (top / "THIRD-PARTY-NOTICES").write_bytes(notices(
             [*libraries.values(), *runtime, *compiled_in(build, inputs, sysroot)], sysroot,
-            [build / "console/web/dist/licenses.txt"]).encode())
+            [build / "conclavectl/console/web/dist/licenses.txt"]).encode())
         run("tar", "--create", "--gzip", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--mode=u=rwX,go=rX",
             "--file", output / f"{top.name}.tar.gz", "--directory", work, top.name)
 

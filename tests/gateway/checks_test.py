@@ -1,4 +1,4 @@
-"""Active checks. Every check has a loopback address; probe/networks_test.cc covers the other ranges."""
+"""Active checks. Every check has a loopback address; conclavectl/probe/networks_test.cc covers the other ranges."""
 import collections
 import contextlib
 import http.server
