@@ -69,7 +69,7 @@ std::unique_ptr<MemoryDisk> a_member() {
 // Installs, opens, goes on for a while with a checkpoint, opens again.
 Status install_and_live(MemoryDisk& disk, bool* in_force) {
   test::Machine member(disk, the_options());
-  TRY(install_snapshot(disk, member.options, kIncomingFile, identity_of(member.options).cluster_id, kOld));
+  TRY(test::install_snapshot(disk, member.options, kIncomingFile, identity_of(member.options).cluster_id, kOld));
   *in_force = true;
   TRY(member.open());
   TRY(member.run_to(the_log(), kNew + 20));
@@ -98,7 +98,7 @@ void expect_old_or_new(MemoryDisk& disk, bool must_be_new) {
   if (!is_new) {
     disk.put(kIncomingFile, as_bytes(the_snapshot()));
     const auto installed =
-        install_snapshot(disk, member.options, kIncomingFile, identity_of(member.options).cluster_id, kOld);
+        test::install_snapshot(disk, member.options, kIncomingFile, identity_of(member.options).cluster_id, kOld);
     ASSERT_TRUE(installed) << installed.error().message;
   }
   ASSERT_TRUE(member.open());

@@ -194,15 +194,4 @@ Status put_in_force(Disk& disk, const Options& options, const Generation& genera
   return write_current(disk, options.data_dir, generation);
 }
 
-Result<Generation> install_snapshot(Disk& disk, const Options& options, const std::string& file, uint64_t cluster_id,
-                                    uint64_t applied) {
-  TRY_ASSIGN(const auto lock, lock_data_folder(disk, options.data_dir));
-  TRY_ASSIGN(const auto install, SnapshotInstall::begin(disk, options, file, cluster_id));
-  for (bool more = true; more;) {
-    TRY_ASSIGN(more, install->step());
-  }
-  TRY(put_in_force(disk, options, install->generation(), applied));
-  return install->generation();
-}
-
 }  // namespace member

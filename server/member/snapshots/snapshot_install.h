@@ -73,8 +73,4 @@ class SnapshotInstall {
 // changed.
 Status put_in_force(Disk& disk, const Options& options, const Generation& generation, uint64_t applied);
 
-// Build and switch in one go, for a member that is stopped. kUnavailable: a server is using the data directory.
-Result<Generation> install_snapshot(Disk& disk, const Options& options, const std::string& file, uint64_t cluster_id,
-                                    uint64_t applied);
-
 }  // namespace member

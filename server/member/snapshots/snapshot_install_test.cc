@@ -32,7 +32,7 @@ class SnapshotInstallTest : public testing::Test {
   Result<Generation> install() {
     const uint64_t applied = member_.is_open() ? member_.applied() : 0;
     member_.close();
-    return install_snapshot(disk_, member_.options, kFile, identity_of(member_.options).cluster_id, applied);
+    return test::install_snapshot(disk_, member_.options, kFile, identity_of(member_.options).cluster_id, applied);
   }
   void expect_state(uint64_t index) {
     const auto state = member_.state();
@@ -268,11 +268,11 @@ TEST_F(SnapshotInstallTest, AFullDiskAtAnyWriteLeavesTheOldState) {
                   .path = {},
                   .partial_bytes = n * 37});
     const uint64_t cluster = identity_of(member.options).cluster_id;
-    auto installed = install_snapshot(*disk, member.options, kFile, cluster, 100);
+    auto installed = test::install_snapshot(*disk, member.options, kFile, cluster, 100);
     if (!installed) {
       EXPECT_EQ(installed.error().code, Code::kResourceExhausted) << installed.error().message;
       if (n % 2 == 0) {  // tried again at once
-        installed = install_snapshot(*disk, member.options, kFile, cluster, 100);
+        installed = test::install_snapshot(*disk, member.options, kFile, cluster, 100);
         ASSERT_TRUE(installed) << installed.error().message;
       }
     }

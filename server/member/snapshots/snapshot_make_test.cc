@@ -39,7 +39,7 @@ void expect_installs(Disk& disk, const SnapshotInfo& made, const std::vector<Log
   ASSERT_TRUE(follower.open());
   follower.close();
   const auto installed =
-      install_snapshot(other, follower.options, "arrived", identity_of(follower.options).cluster_id, 0);
+      test::install_snapshot(other, follower.options, "arrived", identity_of(follower.options).cluster_id, 0);
   ASSERT_TRUE(installed) << installed.error().message;
   EXPECT_EQ(*installed, made.at);
   const Status opened = follower.open();
@@ -281,7 +281,7 @@ TEST_F(SnapshotMakerTest, WithoutTheHoldAKeyComesBack) {
     leader_.close();
     disk_.put("arrived", as_bytes(*disk.content(snapshot_path("data", made->at))));
     const auto installed =
-        install_snapshot(disk_, follower.options, "arrived", identity_of(follower.options).cluster_id, 0);
+        test::install_snapshot(disk_, follower.options, "arrived", identity_of(follower.options).cluster_id, 0);
     EXPECT_EQ(installed.has_value(), with_hold);
     if (!installed) {
       EXPECT_THAT(installed.error().message, testing::HasSubstr("do not match the content hash"));

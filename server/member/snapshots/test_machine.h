@@ -14,6 +14,7 @@
 #include "apply/trace_test.h"
 #include "base/memory_disk.h"
 #include "member/data/data_folder.h"
+#include "member/snapshots/snapshot_install.h"
 #include "member/snapshots/snapshot_make.h"
 
 namespace member::test {
@@ -234,6 +235,18 @@ inline Result<SnapshotInfo> make_snapshot(
     if (!made) between();
   }
   return std::move(*made);
+}
+
+// Builds and activates a store for a stopped member. kUnavailable: a server is using the data directory.
+inline Result<Generation> install_snapshot(Disk& disk, const Options& options, const std::string& file,
+                                           uint64_t cluster_id, uint64_t applied) {
+  TRY_ASSIGN(const auto lock, lock_data_folder(disk, options.data_dir));
+  TRY_ASSIGN(const auto install, SnapshotInstall::begin(disk, options, file, cluster_id));
+  for (bool more = true; more;) {
+    TRY_ASSIGN(more, install->step());
+  }
+  TRY(put_in_force(disk, options, install->generation(), applied));
+  return install->generation();
 }
 
 }  // namespace member::test
