@@ -10,8 +10,8 @@
 #include <array>
 #include <atomic>
 #include <chrono>
-#include <ctime>
 #include <filesystem>
+#include <format>
 #include <memory>
 #include <vector>
 
@@ -133,15 +133,7 @@ void append_field(std::string& out, const LogField& field) {
 }
 
 std::string timestamp() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  const auto micros = std::chrono::duration_cast<std::chrono::microseconds>(now).count();
-  const std::time_t seconds = micros / 1'000'000;
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  char text[64];
-  const size_t length = std::strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &parts);
-  std::snprintf(text + length, sizeof(text) - length, ".%06dZ", static_cast<int>(micros % 1'000'000));
-  return text;
+  return std::format("{:%FT%TZ}", std::chrono::floor<std::chrono::microseconds>(std::chrono::system_clock::now()));
 }
 
 std::string format(bool json, LogLevel level, std::string_view message, std::initializer_list<LogField> fields) {

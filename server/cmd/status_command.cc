@@ -4,6 +4,7 @@
 #include <array>
 #include <cmath>
 #include <cstdio>
+#include <format>
 #include <string>
 #include <string_view>
 
@@ -16,13 +17,6 @@ struct StatusCall {
   StatusWriter writer = find_status_writer("simple");
 };
 
-template <class... Values>
-std::string print(const char* format, Values... values) {
-  std::array<char, 200> text{};
-  std::snprintf(text.data(), text.size(), format, values...);
-  return text.data();
-}
-
 // 20480 as "20 kB", 1234567 as "1.2 MB".
 std::string with_unit(uint64_t bytes) {
   constexpr std::array kUnits = {"B", "kB", "MB", "GB", "TB", "PB", "EB"};
@@ -30,24 +24,22 @@ std::string with_unit(uint64_t bytes) {
   size_t unit = 0;
   for (; amount >= 1000; amount /= 1000) ++unit;
   if (unit > 0) amount = std::floor(amount * 10 + 0.5) / 10;
-  return print(unit > 0 && amount < 10 ? "%.1f %s" : "%.0f %s", amount, kUnits[unit]);
+  return std::format("{:.{}f} {}", amount, unit > 0 && amount < 10 ? 1 : 0, kUnits[unit]);
 }
 
 std::string simple(const member::SnapshotStatus& status) {
-  return print("%x, %lld, %llu, %s, %s\n", status.hash, static_cast<long long>(status.revision),
-               static_cast<unsigned long long>(status.keys), with_unit(status.bytes).c_str(), status.version.c_str());
+  return std::format("{:x}, {}, {}, {}, {}\n", status.hash, status.revision, status.keys, with_unit(status.bytes),
+                     status.version);
 }
 
 std::string json(const member::SnapshotStatus& status) {
-  return print("{\"hash\":%u,\"revision\":%lld,\"totalKey\":%llu,\"totalSize\":%llu,\"version\":\"%s\"}\n", status.hash,
-               static_cast<long long>(status.revision), static_cast<unsigned long long>(status.keys),
-               static_cast<unsigned long long>(status.bytes), status.version.c_str());
+  return std::format("{{\"hash\":{},\"revision\":{},\"totalKey\":{},\"totalSize\":{},\"version\":\"{}\"}}\n",
+                     status.hash, status.revision, status.keys, status.bytes, status.version);
 }
 
 std::string fields(const member::SnapshotStatus& status) {
-  return print("\"Hash\" : %u\n\"Revision\" : %lld\n\"Keys\" : %llu\n\"Size\" : %llu\n\"Version\" : %s\n", status.hash,
-               static_cast<long long>(status.revision), static_cast<unsigned long long>(status.keys),
-               static_cast<unsigned long long>(status.bytes), status.version.c_str());
+  return std::format("\"Hash\" : {}\n\"Revision\" : {}\n\"Keys\" : {}\n\"Size\" : {}\n\"Version\" : {}\n", status.hash,
+                     status.revision, status.keys, status.bytes, status.version);
 }
 
 std::string table(const member::SnapshotStatus& status) {
@@ -55,7 +47,7 @@ std::string table(const member::SnapshotStatus& status) {
     std::string head;
     std::string value;
   };
-  const std::array<Column, 5> columns = {{{"HASH", print("%x", status.hash)},
+  const std::array<Column, 5> columns = {{{"HASH", std::format("{:x}", status.hash)},
                                           {"REVISION", std::to_string(status.revision)},
                                           {"TOTAL KEYS", std::to_string(status.keys)},
                                           {"TOTAL SIZE", with_unit(status.bytes)},

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <ctime>
+#include <format>
 
 #include "base/text.h"
 #include "base/utf8.h"
@@ -76,13 +77,8 @@ std::optional<std::string> validity_problem(const X509& certificate) {
 }
 
 std::string serial_text(const X509& certificate) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   std::string text;
-  for (const char c : bytes_of(X509_get0_serialNumber(&certificate))) {
-    const auto byte = static_cast<unsigned char>(c);
-    text += kDigits[byte / kDigits.size()];
-    text += kDigits[byte % kDigits.size()];
-  }
+  for (const unsigned char byte : bytes_of(X509_get0_serialNumber(&certificate))) text += std::format("{:02x}", byte);
   return text;
 }
 

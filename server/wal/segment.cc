@@ -2,6 +2,7 @@
 
 #include <bit>
 #include <charconv>
+#include <format>
 
 #include "base/check.h"
 #include "base/crc32c.h"
@@ -17,12 +18,6 @@ constexpr std::string_view kSuffix = ".wal";
 constexpr size_t kHexDigits = 16;
 constexpr size_t kSegmentCrcAt = kSegmentHeaderBytes - 4;
 constexpr size_t kFrameCrcAt = kFrameHeaderBytes - 4;
-
-std::string hex(uint64_t value) {
-  std::string digits(kHexDigits, '0');
-  for (size_t i = kHexDigits; value != 0; value >>= 4) digits[--i] = "0123456789abcdef"[value & 15];
-  return digits;
-}
 
 std::optional<uint64_t> parse_hex(std::string_view text) {
   uint64_t value = 0;
@@ -68,7 +63,7 @@ bool fits(const FrameHeader& header, uint64_t offset, uint64_t segment_bytes) {
 }  // namespace
 
 std::string file_name(const SegmentName& name) {
-  return hex(name.sequence) + "-" + hex(name.first_index) + std::string(kSuffix);
+  return std::format("{:016x}-{:016x}{}", name.sequence, name.first_index, kSuffix);
 }
 
 bool is_segment_file(std::string_view name) { return name.ends_with(kSuffix); }

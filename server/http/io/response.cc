@@ -1,6 +1,8 @@
 #include "http/io/response.h"
 
 #include <charconv>
+#include <chrono>
+#include <format>
 
 #include "http/json/json_write.h"
 
@@ -18,21 +20,6 @@ constexpr std::string_view kCallType =
 void append_number(std::string& out, size_t value) {
   char digits[24];
   out.append(digits, std::to_chars(digits, digits + sizeof(digits), value).ptr);
-}
-
-// Not strftime: a date of HTTP must not follow the locale.
-std::string date_line(std::time_t second) {
-  static constexpr const char* kDays[] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-  static constexpr const char* kMonths[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                            "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-  std::tm utc{};
-  gmtime_r(&second, &utc);
-  const auto two = [](int value) {
-    return std::string{static_cast<char>('0' + value / 10 % 10), static_cast<char>('0' + value % 10)};
-  };
-  return std::string("Date: ") + kDays[utc.tm_wday] + ", " + two(utc.tm_mday) + " " + kMonths[utc.tm_mon] + " " +
-         std::to_string(utc.tm_year + 1900) + " " + two(utc.tm_hour) + ":" + two(utc.tm_min) + ":" + two(utc.tm_sec) +
-         " GMT\r\n";
 }
 
 }  // namespace
@@ -121,7 +108,7 @@ void Responses::refresh() {
   const std::time_t now = std::time(nullptr);
   if (now == second_) return;
   second_ = now;
-  date_ = date_line(now);
+  date_ = std::format("Date: {:%a, %d %b %Y %T} GMT\r\n", std::chrono::sys_seconds(std::chrono::seconds(now)));
   call_head_ = "HTTP/1.1 200 OK\r\n";
   call_head_.append(kCallType).append(date_).append("Content-Length: ");
 }

@@ -1,10 +1,12 @@
 #include "http/json/json_lexer.h"
 
 #include <cstdint>
+#include <format>
 #include <vector>
 
 #include "base/utf8.h"
 #include "http/json/json_number.h"
+#include "http/wire/hex_digit.h"
 #include "http/wire/limits.h"
 
 namespace http::json {
@@ -23,13 +25,10 @@ std::string Lexer::place(const char* at) const {
 
 bool Lexer::syntax(std::string_view where) {
   if (done()) return fail("unexpected EOF");
-  static constexpr char kHex[] = "0123456789abcdef";
   const auto c = static_cast<unsigned char>(*at_);
   std::string shown;
   if (c < 0x20 || c >= 0x7f) {
-    shown.append("\\x");
-    shown += kHex[c >> 4];
-    shown += kHex[c & 15];
+    shown = std::format("\\x{:02x}", c);
   } else {
     if (c == '\'') shown += '\\';
     shown += *at_;
@@ -134,18 +133,9 @@ bool Lexer::escape(std::string& out) {
 
 bool Lexer::utf16_unit(uint32_t& value) {
   for (int i = 0; i < 4; ++i, ++at_) {
-    const char c = done() ? '\0' : *at_;
-    uint32_t digit;
-    if (c >= '0' && c <= '9') {
-      digit = static_cast<uint32_t>(c - '0');
-    } else if (c >= 'a' && c <= 'f') {
-      digit = static_cast<uint32_t>(c - 'a' + 10);
-    } else if (c >= 'A' && c <= 'F') {
-      digit = static_cast<uint32_t>(c - 'A' + 10);
-    } else {
-      return syntax("in \\u hexadecimal character escape");
-    }
-    value = value << 4 | digit;
+    const int digit = done() ? -1 : hex_digit(*at_);
+    if (digit < 0) return syntax("in \\u hexadecimal character escape");
+    value = value << 4 | static_cast<uint32_t>(digit);
   }
   return true;
 }

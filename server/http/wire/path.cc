@@ -1,5 +1,6 @@
 #include "http/wire/path.h"
 
+#include <format>
 #include <vector>
 
 #include "http/wire/hex_digit.h"
@@ -33,15 +34,12 @@ std::optional<std::string> percent_decode(std::string_view text, bool plus_is_sp
 }
 
 std::string percent_encode_path(std::string_view path) {
-  static constexpr char kHex[] = "0123456789ABCDEF";
   std::string out;
   for (const char c : path) {
     if (stands_in_path(c)) {
       out += c;
     } else {
-      out += '%';
-      out += kHex[static_cast<unsigned char>(c) >> 4];
-      out += kHex[static_cast<unsigned char>(c) & 15];
+      out += std::format("%{:02X}", static_cast<unsigned char>(c));
     }
   }
   return out;

@@ -1,9 +1,9 @@
 #include "member/backup/backup_directory.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <ctime>
+#include <format>
 #include <optional>
 
 #include "base/log.h"
@@ -15,20 +15,12 @@
 namespace member {
 namespace {
 
-constexpr const char* kBackupTimeFormat = "%Y%m%dT%H%M%SZ";
-constexpr size_t kBackupNumberDigits = 6;
 constexpr uint64_t kRollbackCountMask = 0xffff;
 
 std::string backup_name(const BackupDirectory::Entry& entry) {
-  const std::time_t seconds = entry.time.count();
-  std::tm utc{};
-  gmtime_r(&seconds, &utc);
-  std::array<char, 32> text{};
-  const std::string time(text.data(), std::strftime(text.data(), text.size(), kBackupTimeFormat, &utc));
-  std::string number = std::to_string(entry.number);
-  number.insert(0, kBackupNumberDigits - std::min(kBackupNumberDigits, number.size()), '0');
   const std::string history = entry.history == 0 ? "" : hex_text(entry.history) + "-";
-  return "backup-" + hex_text(entry.member_id) + "-" + number + "-" + history + time + ".snap";
+  return std::format("backup-{:x}-{:06}-{}{:%Y%m%dT%H%M%SZ}.snap", entry.member_id, entry.number, history,
+                     std::chrono::sys_seconds(entry.time));
 }
 
 std::optional<BackupDirectory::Entry> parse_backup_name(const std::string& name) {
@@ -42,7 +34,7 @@ std::optional<BackupDirectory::Entry> parse_backup_name(const std::string& name)
   };
   BackupDirectory::Entry entry{.member_id = field(16), .number = field(10), .history = field(16)};
   std::tm utc{};
-  if (strptime(rest, kBackupTimeFormat, &utc) == nullptr) return std::nullopt;
+  if (strptime(rest, "%Y%m%dT%H%M%SZ", &utc) == nullptr) return std::nullopt;
   entry.time = std::chrono::seconds(timegm(&utc));
   return backup_name(entry) == name ? std::optional(entry) : std::nullopt;
 }

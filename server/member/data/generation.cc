@@ -1,9 +1,9 @@
 #include "member/data/generation.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <cstdio>
+#include <format>
 #include <vector>
 
 #include "base/advice.h"
@@ -49,11 +49,7 @@ Status create_folder(Disk& disk, const std::string& path) {
   return {};
 }
 
-std::string current_line(const std::string& name) {
-  std::array<char, 16> crc{};
-  std::snprintf(crc.data(), crc.size(), "%08x", crc32c(as_bytes(name)));
-  return name + " " + crc.data() + "\n";
-}
+std::string current_line(const std::string& name) { return std::format("{} {:08x}\n", name, crc32c(as_bytes(name))); }
 
 Status write_line(Disk& disk, const std::string& path, const std::string& line) {
   const std::string fresh = path + ".new";

@@ -1,7 +1,6 @@
 #include "member/data/origin.h"
 
 #include <algorithm>
-#include <cctype>
 #include <optional>
 #include <set>
 #include <string>
@@ -33,16 +32,12 @@ void add_hosts(const std::vector<std::string>& urls, std::set<std::string>& host
   for (const std::string& text : urls) {
     const auto url = ::parse_url(text);
     if (!url) continue;
-    std::string host = url->host;
-    for (char& letter : host) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-    hosts.insert(url->is_socket() ? url->path : host);
+    hosts.insert(url->is_socket() ? url->path : lower_case(url->host));
   }
 }
 
 std::string host_list(const std::set<std::string>& hosts) {
-  std::string list;
-  for (const std::string& host : hosts) list.append(list.empty() ? "" : ",").append(host);
-  return list.substr(0, kOriginHostsBytesMax);
+  return comma_separated(hosts).substr(0, kOriginHostsBytesMax);
 }
 
 Origin origin_of(const Options& options) {

@@ -1,8 +1,7 @@
 #include "rpc/access/audit_record.h"
 
-#include <array>
-#include <cstdio>
-#include <ctime>
+#include <chrono>
+#include <format>
 
 #include "base/code_name.h"
 #include "base/json_string.h"
@@ -20,9 +19,7 @@ void append_audit_text(std::string& line, std::string_view name, std::string_vie
   while (!bytes.empty() && text.size() < kAuditTextBytesMax) {
     const auto first = static_cast<unsigned char>(bytes.front());
     const size_t length = first < 0x20 || first == 0x7f || first == '\\' ? 0 : utf8_sequence(bytes);
-    std::array<char, 5> escape{};
-    if (length == 0) std::snprintf(escape.data(), escape.size(), "\\x%02x", first);
-    text += length == 0 ? std::string_view(escape.data()) : bytes.substr(0, length);
+    text += length == 0 ? std::format("\\x{:02x}", first) : bytes.substr(0, length);
     bytes.remove_prefix(length == 0 ? 1 : length);
   }
   if (!bytes.empty()) text += "\\...";
@@ -32,14 +29,9 @@ void append_audit_text(std::string& line, std::string_view name, std::string_vie
 }
 
 std::string begin_audit_line(std::chrono::nanoseconds wall_time) {
-  const auto milliseconds = std::chrono::duration_cast<std::chrono::milliseconds>(wall_time).count();
-  const std::time_t seconds = milliseconds / 1000;
-  std::tm utc{};
-  gmtime_r(&seconds, &utc);
-  std::array<char, 32> date{};
-  std::strftime(date.data(), date.size(), "%Y-%m-%dT%H:%M:%S.", &utc);
+  const std::chrono::sys_time<std::chrono::milliseconds> time(std::chrono::floor<std::chrono::milliseconds>(wall_time));
   std::string line = "{";
-  append_audit_text(line, "time", date.data() + std::to_string(1000 + milliseconds % 1000).substr(1) + "Z");
+  append_audit_text(line, "time", std::format("{:%FT%TZ}", time));
   return line;
 }
 
