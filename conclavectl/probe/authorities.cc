@@ -46,20 +46,13 @@ Authorities::Authorities(const std::string& file) {
     if (file.empty()) return;
     throw std::invalid_argument(problem);
   }
-  descriptor_ = ::memfd_create("authorities", MFD_CLOEXEC);
-  path_ = "/proc/self/fd/" + std::to_string(descriptor_);
+  descriptor_ = serve::Descriptor(::memfd_create("authorities", MFD_CLOEXEC));
+  path_ = "/proc/self/fd/" + std::to_string(descriptor_.get());
   std::ofstream copy(path_);
   for (const char* source : {added.c_str(), system_bundle()}) {
     if (std::ifstream input(source != nullptr ? source : ""); input.peek() != EOF) copy << input.rdbuf() << '\n';
   }
-  if (copy.flush()) return;
-  const int error = errno;
-  ::close(descriptor_);
-  throw std::system_error(error, std::generic_category(), "cannot copy the certificate authorities");
-}
-
-Authorities::~Authorities() {
-  if (descriptor_ >= 0) ::close(descriptor_);
+  if (!copy.flush()) throw std::system_error(errno, std::generic_category(), "cannot copy the certificate authorities");
 }
 
 const char* Authorities::bundle() const { return path_.empty() ? system_bundle() : path_.c_str(); }

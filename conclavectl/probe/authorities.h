@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "serve/descriptor.h"
+
 namespace probe {
 
 std::string warning_about_ssl_cert_file();  // empty unless that variable names a file that cannot be used
@@ -12,14 +14,11 @@ class Authorities {
  public:
   // An empty `file` stands for that in SSL_CERT_FILE, if it is usable. Throws std::invalid_argument if `file` is not.
   explicit Authorities(const std::string& file);
-  ~Authorities();
-  Authorities(const Authorities&) = delete;
-  Authorities& operator=(const Authorities&) = delete;
 
   const char* bundle() const;  // for CURLOPT_CAINFO
 
  private:
-  int descriptor_ = -1;
+  serve::Descriptor descriptor_;
   std::string path_;
 };
 

@@ -28,39 +28,26 @@ struct StreamCloser {
 }  // namespace
 
 Directory::Directory(std::string path) : descriptor_(::open(path.c_str(), kOpenDirectory)), path_(std::move(path)) {
-  if (descriptor_ < 0) throw io_failure("cannot open the directory " + path_);
+  if (descriptor() < 0) throw io_failure("cannot open the directory " + path_);
 }
 
 Directory::Directory(int descriptor, std::string path) : descriptor_(descriptor), path_(std::move(path)) {}
 
-Directory::Directory(Directory&& other) noexcept
-    : descriptor_(std::exchange(other.descriptor_, -1)), path_(std::move(other.path_)) {}
-
-Directory& Directory::operator=(Directory&& other) noexcept {
-  std::swap(descriptor_, other.descriptor_);
-  std::swap(path_, other.path_);
-  return *this;
-}
-
-Directory::~Directory() {
-  if (descriptor_ >= 0) ::close(descriptor_);
-}
-
 bool Directory::is_at(const std::string& path) const {
   struct stat own {};
   struct stat found {};
-  return ::fstat(descriptor_, &own) == 0 && ::stat(path.c_str(), &found) == 0 && own.st_dev == found.st_dev &&
+  return ::fstat(descriptor(), &own) == 0 && ::stat(path.c_str(), &found) == 0 && own.st_dev == found.st_dev &&
          own.st_ino == found.st_ino;
 }
 
 bool Directory::is_owned() const {
   struct stat status {};
-  return ::fstat(descriptor_, &status) == 0 && status.st_uid == ::geteuid();
+  return ::fstat(descriptor(), &status) == 0 && status.st_uid == ::geteuid();
 }
 
 Directory::Entry Directory::entry(const std::string& name) const {
   struct stat status {};
-  if (::fstatat(descriptor_, name.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0) {
+  if (::fstatat(descriptor(), name.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0) {
     if (errno == ENOENT) return Entry::kMissing;
     throw io_failure("cannot examine " + path(name));
   }
@@ -71,13 +58,13 @@ Directory::Entry Directory::entry(const std::string& name) const {
 
 mode_t Directory::mode(const std::string& name) const {
   struct stat status {};
-  if (::fstatat(descriptor_, name.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0)
+  if (::fstatat(descriptor(), name.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0)
     throw io_failure("cannot examine " + path(name));
   return status.st_mode & ACCESSPERMS;
 }
 
 std::vector<std::string> Directory::names() const {
-  const int own = ::openat(descriptor_, ".", kOpenDirectory);
+  const int own = ::openat(descriptor(), ".", kOpenDirectory);
   const std::unique_ptr<DIR, StreamCloser> listing(own < 0 ? nullptr : ::fdopendir(own));
   if (!listing) throw io_failure("cannot list " + path_);
   std::vector<std::string> found;
@@ -92,14 +79,14 @@ std::vector<std::string> Directory::names() const {
 
 std::optional<std::string> Directory::link_target(const std::string& name) const {
   std::array<char, PATH_MAX> target{};
-  const ssize_t size = ::readlinkat(descriptor_, name.c_str(), target.data(), target.size());
+  const ssize_t size = ::readlinkat(descriptor(), name.c_str(), target.data(), target.size());
   if (size >= 0) return std::string(target.data(), static_cast<std::size_t>(size));
   if (errno == ENOENT || errno == EINVAL) return std::nullopt;
   throw io_failure("cannot examine " + path(name));
 }
 
 std::string Directory::read(const std::string& name) const {
-  const int opened = ::openat(descriptor_, name.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+  const int opened = ::openat(descriptor(), name.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
   const std::unique_ptr<std::FILE, StreamCloser> file(opened < 0 ? nullptr : ::fdopen(opened, "r"));
   if (!file) throw io_failure("cannot open " + path(name));
   std::string content;
@@ -111,13 +98,13 @@ std::string Directory::read(const std::string& name) const {
 }
 
 Directory Directory::open(const std::string& name) const {
-  const int opened = ::openat(descriptor_, name.c_str(), kOpenDirectory | O_NOFOLLOW);
+  const int opened = ::openat(descriptor(), name.c_str(), kOpenDirectory | O_NOFOLLOW);
   if (opened < 0) throw io_failure("cannot open the directory " + path(name));
   return {opened, name == "." ? path_ : path(name)};
 }
 
 Directory Directory::make(const std::string& name, mode_t mode) const {
-  if (::mkdirat(descriptor_, name.c_str(), mode) != 0) {
+  if (::mkdirat(descriptor(), name.c_str(), mode) != 0) {
     if (errno == EEXIST) return open(name);
     throw io_failure("cannot create the directory " + path(name));
   }
@@ -130,13 +117,13 @@ Directory Directory::make(const std::string& name, mode_t mode) const {
 // Keeps the set-group-ID bit, through which files get the group of the target directory.
 void Directory::set_mode(mode_t mode) const {
   struct stat status {};
-  if (::fstat(descriptor_, &status) != 0 ||
-      ((status.st_mode & ACCESSPERMS) != mode && ::fchmod(descriptor_, mode | (status.st_mode & S_ISGID)) != 0))
+  if (::fstat(descriptor(), &status) != 0 ||
+      ((status.st_mode & ACCESSPERMS) != mode && ::fchmod(descriptor(), mode | (status.st_mode & S_ISGID)) != 0))
     throw io_failure("cannot set the permissions of " + path_);
 }
 
 void Directory::create_file(const std::string& name, const std::string& content, mode_t mode) const {
-  const int opened = ::openat(descriptor_, name.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+  const int opened = ::openat(descriptor(), name.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
   const std::unique_ptr<std::FILE, StreamCloser> file(opened < 0 ? nullptr : ::fdopen(opened, "w"));
   if (!file || ::fchmod(opened, mode) != 0 ||
       std::fwrite(content.data(), 1, content.size(), file.get()) != content.size() || std::fflush(file.get()) != 0 ||
@@ -146,8 +133,8 @@ void Directory::create_file(const std::string& name, const std::string& content,
 
 void Directory::replace_link(const std::string& name, const std::string& target, const Directory& scratch) const {
   scratch.remove(kScratchLink);
-  if (::symlinkat(target.c_str(), scratch.descriptor_, kScratchLink) != 0 ||
-      ::renameat(scratch.descriptor_, kScratchLink, descriptor_, name.c_str()) != 0)
+  if (::symlinkat(target.c_str(), scratch.descriptor(), kScratchLink) != 0 ||
+      ::renameat(scratch.descriptor(), kScratchLink, descriptor(), name.c_str()) != 0)
     throw io_failure("cannot create the link " + path(name));
   sync();
 }
@@ -159,12 +146,12 @@ void Directory::remove(const std::string& name) const {
     const Directory inner = open(name);
     for (const std::string& child : inner.names()) inner.remove(child);
   }
-  if (::unlinkat(descriptor_, name.c_str(), kind == Entry::kDirectory ? AT_REMOVEDIR : 0) != 0)
+  if (::unlinkat(descriptor(), name.c_str(), kind == Entry::kDirectory ? AT_REMOVEDIR : 0) != 0)
     throw io_failure("cannot remove " + path(name));
 }
 
 void Directory::sync() const {
-  if (::fsync(descriptor_) != 0) throw io_failure("cannot sync the directory " + path_);
+  if (::fsync(descriptor()) != 0) throw io_failure("cannot sync the directory " + path_);
 }
 
 }  // namespace ctl

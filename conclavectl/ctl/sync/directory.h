@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "serve/descriptor.h"
+
 namespace ctl {
 
 class Directory {
@@ -15,11 +17,8 @@ class Directory {
   enum class Entry : std::uint8_t { kMissing, kDirectory, kFile, kLink, kOther };
 
   explicit Directory(std::string path);  // `path` itself may contain links
-  Directory(Directory&& other) noexcept;
-  Directory& operator=(Directory&& other) noexcept;
-  ~Directory();
 
-  int descriptor() const { return descriptor_; }
+  int descriptor() const { return descriptor_.get(); }
   std::string path(const std::string& name) const { return path_ + "/" + name; }  // for messages
 
   bool is_at(const std::string& path) const;  // whether the path leads to this directory now
@@ -44,7 +43,7 @@ class Directory {
  private:
   Directory(int descriptor, std::string path);
 
-  int descriptor_;
+  serve::Descriptor descriptor_;
   std::string path_;
 };
 
