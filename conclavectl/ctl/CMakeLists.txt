@@ -11,7 +11,7 @@ endif()
 file(GLOB sources CONFIGURE_DEPENDS backup/*.cc cli/*.cc commands/*.cc doctor/*.cc output/*.cc overview/*.cc process/*.cc sync/*.cc transfer/*.cc
   usage/*.cc)
 conclave_program(conclavectl SOURCES main.cc ${sources} DEPS console gateway log_queue probe sdk releases
-  LIBS absl::time CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto pugixml::pugixml)
+  LIBS absl::strings absl::time CURL::libcurl nlohmann_json::nlohmann_json OpenSSL::Crypto pugixml::pugixml)
 target_include_directories(conclavectl SYSTEM PRIVATE ${CONCLAVE_DTL_INCLUDE_DIR})
 target_compile_definitions(conclavectl PRIVATE CONCLAVE_PROJECT_VERSION="${PROJECT_VERSION}")
 # The program waits for the network in the optimized SDK. Optimizing its own code would mostly add build time.

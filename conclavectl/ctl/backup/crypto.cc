@@ -59,12 +59,4 @@ std::string random_bytes(std::size_t count) {
   return bytes;
 }
 
-std::string to_hex(std::string_view bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const char byte : bytes)
-    text += {kDigits[static_cast<unsigned char>(byte) / 16U], kDigits[static_cast<unsigned char>(byte) % 16U]};
-  return text;
-}
-
 }  // namespace ctl::backup

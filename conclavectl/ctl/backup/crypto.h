@@ -27,6 +27,5 @@ std::string sha256(std::string_view bytes);
 std::string hmac_sha256(std::string_view key, std::string_view bytes);
 std::optional<std::string> md5(std::string_view bytes);  // nothing if OpenSSL forbids it, as in FIPS mode
 std::string random_bytes(std::size_t count);
-std::string to_hex(std::string_view bytes);
 
 }  // namespace ctl::backup

@@ -1,5 +1,6 @@
 #include "ctl/backup/fetch.h"
 
+#include <absl/strings/escaping.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -105,7 +106,7 @@ void fetch(Store& store, const std::string& name, const std::vector<conclave::Ag
   progress.clear();
   if (encrypted) keep(decrypted_or_throw(decryption.finish()));
   check.finish(Name::parse(name));
-  if (checksum && *checksum != to_hex(hash.finish()))
+  if (checksum && *checksum != absl::BytesToHexString(hash.finish()))
     throw Failure(Exit::kInvalidInput,
                   "the snapshot is intact, but differs from its .sha256 file, so one of them was replaced; to accept "
                   "the snapshot, delete that file");

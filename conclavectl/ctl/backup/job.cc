@@ -1,5 +1,7 @@
 #include "ctl/backup/job.h"
 
+#include <absl/strings/escaping.h>
+
 #include <algorithm>
 
 #include "ctl/backup/crypto.h"
@@ -37,7 +39,7 @@ RecordKey open_record(Context& context, const Sources& sources, const std::strin
 std::string digest_of(const std::vector<conclave::AgeRecipient>& recipients) {
   std::string keys;
   for (const conclave::AgeRecipient& recipient : recipients) keys += recipient.key;
-  return recipients.empty() ? "-" : to_hex(sha256(keys).substr(0, 8));
+  return recipients.empty() ? "-" : absl::BytesToHexString(sha256(keys).substr(0, 8));
 }
 
 // The upper quartile is misled neither by a few manual backups in quick succession, nor by an outage or a wrong date.

@@ -1,5 +1,8 @@
 #include "ctl/backup/name.h"
 
+#include <absl/strings/escaping.h>
+#include <absl/time/time.h>
+
 #include <ctime>
 #include <iomanip>
 #include <sstream>
@@ -29,7 +32,7 @@ std::optional<Name> Name::parse(const std::string& text) {
   return name;
 }
 
-std::string Name::new_id() { return to_hex(random_bytes(kIdDigits / 2)); }
+std::string Name::new_id() { return absl::BytesToHexString(random_bytes(kIdDigits / 2)); }
 
 bool Name::is_id(const std::string& text) { return text.size() == kIdDigits && is_hex(text); }
 
@@ -45,12 +48,7 @@ std::chrono::sys_seconds current_time() {
 }
 
 std::string format_utc(std::chrono::sys_seconds time, const char* format) {
-  const std::time_t seconds = time.time_since_epoch().count();
-  std::tm fields{};
-  ::gmtime_r(&seconds, &fields);
-  std::ostringstream text;
-  text << std::put_time(&fields, format);
-  return text.str();
+  return absl::FormatTime(format, absl::FromUnixSeconds(time.time_since_epoch().count()), absl::UTCTimeZone());
 }
 
 }  // namespace ctl::backup

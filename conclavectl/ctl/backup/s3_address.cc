@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <cctype>
+#include <format>
 #include <sstream>
 #include <utility>
 
-#include "ctl/backup/crypto.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
 
@@ -22,7 +22,7 @@ std::string percent_encode(std::string_view text, std::string_view kept) {
   std::string encoded;
   for (const char byte : text) {
     const std::string letter(1, byte);
-    encoded += is_alphanumeric_or(kept, letter) ? letter : "%" + upper_case(to_hex(letter));
+    encoded += is_alphanumeric_or(kept, letter) ? letter : std::format("%{:02X}", static_cast<unsigned char>(byte));
   }
   return encoded;
 }

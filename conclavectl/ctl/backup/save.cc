@@ -1,5 +1,7 @@
 #include "ctl/backup/save.h"
 
+#include <absl/strings/escaping.h>
+
 #include <algorithm>
 
 #include "ctl/backup/crypto.h"
@@ -41,7 +43,8 @@ class BackupWriter {
     if (encryption_) upload(encrypted_or_throw(encryption_->finish()));
     upload_->commit();
     const std::string name = backup_.name.text();
-    write_beside(name + kChecksumSuffix, to_hex(hash_.finish()) + "  " + name.substr(name.find('/') + 1));
+    write_beside(name + kChecksumSuffix,
+                 absl::BytesToHexString(hash_.finish()) + "  " + name.substr(name.find('/') + 1));
     write_beside(origin_file(backup_), backup_.origin);
     return backup_;
   }

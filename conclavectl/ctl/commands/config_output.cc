@@ -1,11 +1,10 @@
 #include "ctl/commands/config_output.h"
 
+#include <absl/time/time.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cctype>
-#include <ctime>
 #include <optional>
 
 #include "conclave/text.h"
@@ -25,11 +24,7 @@ std::string escape_diff(std::string_view diff) {
 }  // namespace
 
 std::string release_time(const conclave::Release& release) {
-  const std::time_t seconds = release.time_ms / 1000;
-  std::tm fields{};
-  gmtime_r(&seconds, &fields);
-  std::array<char, 32> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &fields)};
+  return absl::FormatTime("%F %T UTC", absl::FromUnixMillis(release.time_ms), absl::UTCTimeZone());
 }
 
 std::string selector_text(const conclave::CanarySelector& selector) {

@@ -1,7 +1,7 @@
 // lock, locks and elect.
 #include <csignal>
 #include <cstdlib>
-#include <ctime>
+#include <format>
 
 #include "base/log_queue.h"
 #include "conclave/election.h"
@@ -178,11 +178,7 @@ std::string contender_mode(const conclave::LockQueue& lock, const conclave::Cont
 
 std::string requested_at(const conclave::Contender& contender) {
   if (!contender.since) return {};
-  const std::time_t seconds = std::chrono::system_clock::to_time_t(*contender.since);
-  std::tm utc{};
-  std::string text(32, '\0');
-  text.resize(std::strftime(text.data(), text.size(), "%FT%TZ", ::gmtime_r(&seconds, &utc)));
-  return text;
+  return std::format("{:%FT%TZ}", std::chrono::floor<std::chrono::seconds>(*contender.since));
 }
 
 void run_locks(Context& context, const Arguments& arguments) {

@@ -1,14 +1,15 @@
 #include "ctl/output/text.h"
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_join.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <cctype>
-#include <charconv>
 #include <cmath>
 #include <cstdio>
 #include <cwchar>
+#include <format>
 
 #include "base/log_queue.h"
 #include "base/utf8.h"
@@ -35,12 +36,7 @@ std::string escape_byte(char byte) {
   if (byte == '\n') return "\\n";
   if (byte == '\r') return "\\r";
   if (byte == '\t') return "\\t";
-  return "\\x" + pad_left(hex_id(static_cast<unsigned char>(byte)), 2, '0');
-}
-
-std::string fixed_point(double value, int decimals) {
-  std::array<char, 32> buffer{};
-  return {buffer.data(), std::to_chars(buffer.begin(), buffer.end(), value, std::chars_format::fixed, decimals).ptr};
+  return std::format("\\x{:02x}", static_cast<unsigned char>(byte));
 }
 
 std::string lost_lines_warning(std::uint64_t lost) {
@@ -97,7 +93,7 @@ std::string escape_json(std::string_view json) {
     if (json.empty()) return text;
     const Character character = first_character(json);
     if (character.code != 0 && alters_display(character.code)) {
-      text += "\\u" + pad_left(hex_id(character.code), 4, '0');
+      text += std::format("\\u{:04x}", static_cast<std::uint32_t>(character.code));
     } else {
       text += json.substr(0, character.bytes);
     }
@@ -116,12 +112,7 @@ std::size_t display_width(std::string_view escaped) {
 }
 
 std::string join(const std::vector<std::string>& items, std::string_view separator) {
-  std::string text;
-  for (const std::string& item : items) {
-    if (&item != &items.front()) text += separator;
-    text += item;
-  }
-  return text;
+  return absl::StrJoin(items, std::string(separator));
 }
 
 std::string pad_left(std::string_view text, std::size_t width, char fill) {
@@ -132,22 +123,11 @@ std::string pad_right(std::string_view text, std::size_t width) {
   return std::string(text).append(width - std::min(width, display_width(text)), ' ');
 }
 
-std::string upper_case(std::string_view text) {
-  std::string result(text);
-  for (char& c : result) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  return result;
-}
+std::string upper_case(std::string_view text) { return absl::AsciiStrToUpper(std::string(text)); }
 
-std::string lower_case(std::string_view text) {
-  std::string result(text);
-  for (char& c : result) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return result;
-}
+std::string lower_case(std::string_view text) { return absl::AsciiStrToLower(std::string(text)); }
 
-std::string hex_id(std::uint64_t id) {
-  std::array<char, 16> buffer{};
-  return {buffer.data(), std::to_chars(buffer.begin(), buffer.end(), id, 16).ptr};
-}
+std::string hex_id(std::uint64_t id) { return std::format("{:x}", id); }
 
 std::string human_bytes(std::uint64_t bytes) {
   constexpr std::array kUnits = {" B", " kB", " MB", " GB", " TB", " PB", " EB"};
@@ -156,12 +136,12 @@ std::string human_bytes(std::uint64_t bytes) {
   double scale = 1;
   for (; static_cast<double>(bytes) >= scale * 1000; ++unit) scale *= 1000;
   const double rounded = std::floor(static_cast<double>(bytes) / scale * 10 + 0.5) / 10;
-  return fixed_point(rounded, rounded < 10 ? 1 : 0) + kUnits.at(unit);
+  return std::format("{:.{}f}{}", rounded, rounded < 10 ? 1 : 0, kUnits.at(unit));
 }
 
 std::string human_duration(std::chrono::nanoseconds duration) {
   const double seconds = std::chrono::duration<double>(duration).count();
-  std::string text = fixed_point(seconds < 1 ? seconds * 1000 : seconds, 3);
+  std::string text = std::format("{:.3f}", seconds < 1 ? seconds * 1000 : seconds);
   text.erase(text.find_last_not_of('0') + 1);
   if (text.ends_with('.')) text.pop_back();
   return text + (seconds < 1 ? "ms" : "s");
