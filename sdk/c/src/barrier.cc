@@ -21,34 +21,28 @@ conclave_presence* new_presence(conclave::Presence presence) { return new concla
 
 conclave_code conclave_barrier_hold(conclave_client* client, conclave_str name, int64_t lease, int64_t timeout_ms,
                                     conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
+  return guarded({{"client", client}}, error, [&]() -> Status {
     return Barrier(client->client, text(name)).hold({.lease = conclave::LeaseId{lease}, .call = call_of(timeout_ms)});
   });
 }
 
 conclave_code conclave_barrier_release(conclave_client* client, conclave_str name, int64_t timeout_ms,
                                        conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
-    return Barrier(client->client, text(name)).release(call_of(timeout_ms));
-  });
+  return guarded({{"client", client}}, error,
+                 [&]() -> Status { return Barrier(client->client, text(name)).release(call_of(timeout_ms)); });
 }
 
 conclave_code conclave_barrier_wait(conclave_client* client, conclave_str name, int64_t timeout_ms, conclave_stop* stop,
                                     conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
-    return Barrier(client->client, text(name)).wait(call_of(timeout_ms, stop));
-  });
+  return guarded({{"client", client}}, error,
+                 [&]() -> Status { return Barrier(client->client, text(name)).wait(call_of(timeout_ms, stop)); });
 }
 
 conclave_code conclave_double_barrier_enter(conclave_session* session, conclave_str name, int32_t count,
                                             int64_t timeout_ms, conclave_stop* stop, conclave_presence** presence,
                                             conclave_error* error) {
   if (presence != nullptr) *presence = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"session", session}, {"presence", presence}}); !given) return given;
+  return guarded({{"session", session}, {"presence", presence}}, error, [&]() -> Status {
     const conclave::DoubleBarrier barrier(session->session, text(name), count);
     auto inside = barrier.enter(call_of(timeout_ms, stop));
     if (!inside) return fail(std::move(inside.error()));
@@ -63,10 +57,8 @@ int conclave_presence_held(const conclave_presence* presence) {
 
 conclave_code conclave_presence_leave(conclave_presence* presence, int64_t timeout_ms, conclave_stop* stop,
                                       conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"presence", presence}}); !given) return given;
-    return presence->presence.leave(call_of(timeout_ms, stop));
-  });
+  return guarded({{"presence", presence}}, error,
+                 [&]() -> Status { return presence->presence.leave(call_of(timeout_ms, stop)); });
 }
 
 void conclave_presence_free(conclave_presence* presence) { delete presence; }

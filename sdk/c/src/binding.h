@@ -55,6 +55,15 @@ struct Needed {
 };
 Status need(std::initializer_list<Needed> all);
 
+// Runs `body` as above, unless one of the pointers is NULL.
+template <class Body>
+conclave_code guarded(std::initializer_list<Needed> needed, conclave_error* error, Body&& body) noexcept {
+  return guarded(error, [&]() -> Status {
+    if (auto given = need(needed); !given) return given;
+    return std::forward<Body>(body)();
+  });
+}
+
 inline std::string_view view(conclave_str text) noexcept {
   return text.data != nullptr ? std::string_view(text.data, text.size) : std::string_view();
 }

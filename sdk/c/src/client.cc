@@ -61,8 +61,7 @@ conclave::Result<ClientOptions> options_from(const conclave_client_options& give
 conclave_code conclave_client_open(const conclave_client_options* options, conclave_client** client,
                                    conclave_error* error) {
   if (client != nullptr) *client = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
+  return guarded({{"client", client}}, error, [&]() -> Status {
     auto read = options_of<conclave_client_options>(options, CONCLAVE_CLIENT_OPTIONS_INIT, "conclave_client_options");
     if (!read) return conclave::fail(std::move(read.error()));
     auto wanted = options != nullptr ? options_from(*read) : ClientOptions::from_environment();
@@ -80,10 +79,7 @@ conclave_connection_state conclave_client_state(const conclave_client* client) {
 }
 
 conclave_code conclave_client_close(conclave_client* client, int64_t timeout_ms, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
-    return client->client.close(call_of(timeout_ms));
-  });
+  return guarded({{"client", client}}, error, [&]() -> Status { return client->client.close(call_of(timeout_ms)); });
 }
 
 void conclave_client_free(conclave_client* client) { delete client; }

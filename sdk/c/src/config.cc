@@ -98,8 +98,7 @@ Status read_adoption(const conclave_config_options& given, std::optional<conclav
 conclave_code conclave_config_open(conclave_client* client, const conclave_config_options* options,
                                    conclave_config** config, conclave_error* error) {
   if (config != nullptr) *config = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}, {"options", options}, {"config", config}}); !given) return given;
+  return guarded({{"client", client}, {"options", options}, {"config", config}}, error, [&]() -> Status {
     auto read = options_of<conclave_config_options>(options, CONCLAVE_CONFIG_OPTIONS_INIT, "conclave_config_options");
     if (!read) return fail(std::move(read.error()));
     auto converted = options_from(*read);

@@ -38,8 +38,7 @@ template <class Recipe, class... Arguments>
 conclave_code list_contenders(conclave_session* session, conclave_str name, int64_t timeout_ms, conclave_stop* stop,
                               conclave_contenders** contenders, conclave_error* error, Arguments... arguments) {
   if (contenders != nullptr) *contenders = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"session", session}, {"contenders", contenders}}); !given) return given;
+  return guarded({{"session", session}, {"contenders", contenders}}, error, [&]() -> Status {
     auto all = Recipe(session->session, text(name), arguments...).contenders(call_of(timeout_ms, stop));
     if (!all) return fail(std::move(all.error()));
     *contenders = new conclave_contenders(std::move(*all));

@@ -11,8 +11,7 @@ using conclave::Status;
 
 conclave_code conclave_counter_add(conclave_client* client, conclave_str name, int64_t delta, int64_t timeout_ms,
                                    int64_t* value, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
+  return guarded({{"client", client}}, error, [&]() -> Status {
     auto now = Counter(client->client, text(name)).add(delta, call_of(timeout_ms));
     if (!now) return fail(std::move(now.error()));
     if (value != nullptr) *value = *now;
@@ -22,8 +21,7 @@ conclave_code conclave_counter_add(conclave_client* client, conclave_str name, i
 
 conclave_code conclave_counter_value(conclave_client* client, conclave_str name, int64_t timeout_ms, int64_t* value,
                                      conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}, {"value", value}}); !given) return given;
+  return guarded({{"client", client}, {"value", value}}, error, [&]() -> Status {
     auto now = Counter(client->client, text(name)).value(call_of(timeout_ms));
     if (!now) return fail(std::move(now.error()));
     *value = *now;

@@ -86,8 +86,7 @@ struct conclave_pick_result {
 conclave_code conclave_discovery_open(conclave_client* client, const conclave_discovery_options* options,
                                       conclave_discovery** discovery, conclave_error* error) {
   if (discovery != nullptr) *discovery = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}, {"options", options}, {"discovery", discovery}}); !given) return given;
+  return guarded({{"client", client}, {"options", options}, {"discovery", discovery}}, error, [&]() -> Status {
     auto read =
         options_of<conclave_discovery_options>(options, CONCLAVE_DISCOVERY_OPTIONS_INIT, "conclave_discovery_options");
     if (!read) return fail(std::move(read.error()));
@@ -115,10 +114,8 @@ conclave_code conclave_discovery_open(conclave_client* client, const conclave_di
 }
 
 conclave_code conclave_discovery_wait_ready(conclave_discovery* discovery, int64_t timeout_ms, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"discovery", discovery}}); !given) return given;
-    return discovery->discovery.wait_ready(call_of(timeout_ms));
-  });
+  return guarded({{"discovery", discovery}}, error,
+                 [&]() -> Status { return discovery->discovery.wait_ready(call_of(timeout_ms)); });
 }
 
 conclave_instances* conclave_discovery_snapshot(const conclave_discovery* discovery) {
@@ -152,8 +149,7 @@ void conclave_instances_free(conclave_instances* instances) { delete instances; 
 conclave_code conclave_pick(const conclave_discovery* discovery, const conclave_pick_options* options,
                             conclave_pick_result** pick, conclave_error* error) {
   if (pick != nullptr) *pick = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"discovery", discovery}, {"pick", pick}}); !given) return given;
+  return guarded({{"discovery", discovery}, {"pick", pick}}, error, [&]() -> Status {
     auto read = options_of<conclave_pick_options>(options, CONCLAVE_PICK_OPTIONS_INIT, "conclave_pick_options");
     if (!read) return fail(std::move(read.error()));
     auto exclude = texts_of(read->exclude, read->exclude_count, "exclude");
@@ -182,8 +178,7 @@ void conclave_pick_free(conclave_pick_result* pick) { delete pick; }
 conclave_code conclave_list_services(conclave_client* client, int64_t timeout_ms, conclave_stop* stop,
                                      conclave_strings** names, conclave_error* error) {
   if (names != nullptr) *names = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}, {"names", names}}); !given) return given;
+  return guarded({{"client", client}, {"names", names}}, error, [&]() -> Status {
     auto listed = conclave::list_services(client->client, call_of(timeout_ms, stop));
     if (!listed) return fail(std::move(listed.error()));
     *names = new conclave_strings{std::move(*listed)};

@@ -41,8 +41,7 @@ conclave_code conclave_election_campaign(conclave_session* session, conclave_str
                                          int64_t timeout_ms, conclave_stop* stop, conclave_leadership** leadership,
                                          conclave_error* error) {
   if (leadership != nullptr) *leadership = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"session", session}, {"leadership", leadership}}); !given) return given;
+  return guarded({{"session", session}, {"leadership", leadership}}, error, [&]() -> Status {
     auto term = conclave::Election(session->session, text(name)).campaign(text(value), call_of(timeout_ms, stop));
     if (!term) return fail(std::move(term.error()));
     *leadership = new_leadership(std::move(*term));
@@ -66,17 +65,14 @@ void conclave_leadership_on_lost(conclave_leadership* leadership, void (*lost)(v
 
 conclave_code conclave_leadership_proclaim(conclave_leadership* leadership, conclave_str value, int64_t timeout_ms,
                                            conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"leadership", leadership}}); !given) return given;
-    return leadership->leadership.proclaim(text(value), call_of(timeout_ms));
-  });
+  return guarded({{"leadership", leadership}}, error,
+                 [&]() -> Status { return leadership->leadership.proclaim(text(value), call_of(timeout_ms)); });
 }
 
 conclave_code conclave_leadership_commit(conclave_leadership* leadership, const conclave_txn* txn, int64_t timeout_ms,
                                          conclave_stop* stop, conclave_txn_result** result, conclave_error* error) {
   if (result != nullptr) *result = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"leadership", leadership}, {"txn", txn}}); !given) return given;
+  return guarded({{"leadership", leadership}, {"txn", txn}}, error, [&]() -> Status {
     if (txn->bad) return fail(*txn->bad);
     auto done = leadership->leadership.commit(txn->txn, call_of(timeout_ms, stop));
     if (!done) return fail(std::move(done.error()));
@@ -86,10 +82,8 @@ conclave_code conclave_leadership_commit(conclave_leadership* leadership, const 
 }
 
 conclave_code conclave_leadership_resign(conclave_leadership* leadership, int64_t timeout_ms, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"leadership", leadership}}); !given) return given;
-    return leadership->leadership.resign(call_of(timeout_ms));
-  });
+  return guarded({{"leadership", leadership}}, error,
+                 [&]() -> Status { return leadership->leadership.resign(call_of(timeout_ms)); });
 }
 
 void conclave_leadership_free(conclave_leadership* leadership) { delete leadership; }
@@ -111,8 +105,7 @@ void conclave_leader_free(conclave_leader* leader) { delete leader; }
 conclave_code conclave_election_leader(conclave_session* session, conclave_str name, int64_t timeout_ms,
                                        conclave_stop* stop, conclave_leader** leader, conclave_error* error) {
   if (leader != nullptr) *leader = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"session", session}, {"leader", leader}}); !given) return given;
+  return guarded({{"session", session}, {"leader", leader}}, error, [&]() -> Status {
     auto found = conclave::Election(session->session, text(name)).leader(call_of(timeout_ms, stop));
     if (!found) return fail(std::move(found.error()));
     *leader = new_leader(std::move(*found));
@@ -123,8 +116,7 @@ conclave_code conclave_election_leader(conclave_session* session, conclave_str n
 conclave_code conclave_leader_view_open(conclave_client* client, const conclave_leader_view_options* options,
                                         conclave_leader_view** view, conclave_error* error) {
   if (view != nullptr) *view = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}, {"options", options}, {"view", view}}); !given) return given;
+  return guarded({{"client", client}, {"options", options}, {"view", view}}, error, [&]() -> Status {
     auto read = options_of<conclave_leader_view_options>(options, CONCLAVE_LEADER_VIEW_OPTIONS_INIT,
                                                          "conclave_leader_view_options");
     if (!read) return fail(std::move(read.error()));
@@ -144,10 +136,7 @@ conclave_code conclave_leader_view_open(conclave_client* client, const conclave_
 }
 
 conclave_code conclave_leader_view_wait_ready(conclave_leader_view* view, int64_t timeout_ms, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"view", view}}); !given) return given;
-    return view->view.wait_ready(call_of(timeout_ms));
-  });
+  return guarded({{"view", view}}, error, [&]() -> Status { return view->view.wait_ready(call_of(timeout_ms)); });
 }
 
 conclave_leader* conclave_leader_view_leader(const conclave_leader_view* view) {

@@ -68,8 +68,7 @@ conclave_lock* new_lock(Lock lock);
 template <class Get>
 conclave_code locked(conclave_session* session, conclave_lock** lock, conclave_error* error, Get&& get) {
   if (lock != nullptr) *lock = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"session", session}, {"lock", lock}}); !given) return given;
+  return guarded({{"session", session}, {"lock", lock}}, error, [&]() -> Status {
     auto got = std::forward<Get>(get)();
     if (!got) return fail(std::move(got.error()));
     if constexpr (std::is_same_v<decltype(got), Result<Lock>>) {
@@ -86,8 +85,7 @@ template <class Commit, class Handle>
 conclave_code commit_under_lock(Commit commit, Handle* lock, const conclave_txn* txn, int64_t timeout_ms,
                                 conclave_stop* stop, conclave_txn_result** result, conclave_error* error) {
   if (result != nullptr) *result = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"lock", lock}, {"txn", txn}}); !given) return given;
+  return guarded({{"lock", lock}, {"txn", txn}}, error, [&]() -> Status {
     if (txn->bad) return fail(*txn->bad);
     auto done = (lock->lock.*commit)(txn->txn, call_of(timeout_ms, stop));
     if (!done) return fail(std::move(done.error()));

@@ -99,8 +99,7 @@ std::unique_ptr<conclave_kv_result> result_of(DeleteResult gone) {
 conclave_code conclave_get(conclave_client* client, conclave_str key, const conclave_get_options* options,
                            conclave_kv_result** result, conclave_error* error) {
   if (result != nullptr) *result = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}, {"result", result}}); !given) return given;
+  return guarded({{"client", client}, {"result", result}}, error, [&]() -> Status {
     auto get = get_from(key, options);
     if (!get) return fail(std::move(get.error()));
     return hand_out(client->client.range(std::move(*get)), result);
@@ -110,8 +109,7 @@ conclave_code conclave_get(conclave_client* client, conclave_str key, const conc
 conclave_code conclave_range(conclave_client* client, const conclave_range_options* options,
                              conclave_kv_result** result, conclave_error* error) {
   if (result != nullptr) *result = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}, {"options", options}, {"result", result}}); !given) return given;
+  return guarded({{"client", client}, {"options", options}, {"result", result}}, error, [&]() -> Status {
     auto range = range_from(options);
     if (!range) return fail(std::move(range.error()));
     return hand_out(client->client.range(std::move(*range)), result);
@@ -121,8 +119,7 @@ conclave_code conclave_range(conclave_client* client, const conclave_range_optio
 conclave_code conclave_put(conclave_client* client, conclave_str key, conclave_str value,
                            const conclave_put_options* options, conclave_kv_result** result, conclave_error* error) {
   if (result != nullptr) *result = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
+  return guarded({{"client", client}}, error, [&]() -> Status {
     auto put = put_from(options);
     if (!put) return fail(std::move(put.error()));
     return hand_out(client->client.put(view(key), view(value), std::move(*put)), result);
@@ -132,8 +129,7 @@ conclave_code conclave_put(conclave_client* client, conclave_str key, conclave_s
 conclave_code conclave_delete(conclave_client* client, conclave_str key, const conclave_delete_options* options,
                               conclave_kv_result** result, conclave_error* error) {
   if (result != nullptr) *result = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
+  return guarded({{"client", client}}, error, [&]() -> Status {
     auto removal = delete_from(options);
     if (!removal) return fail(std::move(removal.error()));
     return hand_out(client->client.del(view(key), std::move(*removal)), result);

@@ -33,8 +33,7 @@ conclave_code conclave_lease_grant(conclave_client* client, int64_t ttl_s, int64
                                    int64_t* lease, int64_t* granted_ttl_s, conclave_error* error) {
   set_output(lease, 0);
   set_output(granted_ttl_s, 0);
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
+  return guarded({{"client", client}}, error, [&]() -> Status {
     const auto granted = grant_lease(client->client, std::chrono::seconds(ttl_s), call_of(timeout_ms, stop));
     if (!granted) return fail(granted.error());
     set_output(lease, number(granted->id));
@@ -46,8 +45,7 @@ conclave_code conclave_lease_grant(conclave_client* client, int64_t ttl_s, int64
 conclave_code conclave_lease_keep_alive(conclave_client* client, int64_t lease, int64_t timeout_ms, conclave_stop* stop,
                                         int64_t* granted_ttl_s, conclave_error* error) {
   set_output(granted_ttl_s, 0);
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
+  return guarded({{"client", client}}, error, [&]() -> Status {
     const auto ttl = keep_lease_alive(client->client, LeaseId{lease}, call_of(timeout_ms, stop));
     if (!ttl) return fail(ttl.error());
     set_output(granted_ttl_s, ttl->count());
@@ -61,8 +59,7 @@ conclave_code conclave_lease_time_to_live(conclave_client* client, int64_t lease
   set_output(remaining_s, 0);
   set_output(granted_ttl_s, 0);
   if (keys != nullptr) *keys = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
+  return guarded({{"client", client}}, error, [&]() -> Status {
     auto info = lease_time_to_live(client->client, LeaseId{lease},
                                    {.keys = keys != nullptr, .call = call_of(timeout_ms, stop)});
     if (!info) return fail(std::move(info.error()));
@@ -75,10 +72,8 @@ conclave_code conclave_lease_time_to_live(conclave_client* client, int64_t lease
 
 conclave_code conclave_lease_revoke(conclave_client* client, int64_t lease, int64_t timeout_ms, conclave_stop* stop,
                                     conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
-    return revoke_lease(client->client, LeaseId{lease}, call_of(timeout_ms, stop));
-  });
+  return guarded({{"client", client}}, error,
+                 [&]() -> Status { return revoke_lease(client->client, LeaseId{lease}, call_of(timeout_ms, stop)); });
 }
 
 conclave_code conclave_put_with_ttl(conclave_client* client, conclave_str key, conclave_str value, int64_t ttl_s,
@@ -86,8 +81,7 @@ conclave_code conclave_put_with_ttl(conclave_client* client, conclave_str key, c
                                     conclave_error* error) {
   set_output(lease, 0);
   if (result != nullptr) *result = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
+  return guarded({{"client", client}}, error, [&]() -> Status {
     auto put = put_from(options);
     if (!put) return fail(std::move(put.error()));
     auto stored = put_with_ttl(client->client, view(key), view(value), std::chrono::seconds(ttl_s), std::move(*put));

@@ -34,8 +34,7 @@ template <class Acquire>
 conclave_code lock_all(Acquire acquire, conclave_session* session, const conclave_str* names, size_t count,
                        const conclave::CallOptions& call, conclave_multi_lock** lock, conclave_error* error) {
   if (lock != nullptr) *lock = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"session", session}, {"lock", lock}}); !given) return given;
+  return guarded({{"session", session}, {"lock", lock}}, error, [&]() -> Status {
     auto mutex = multi_mutex_of(*session, names, count);
     if (!mutex) return fail(std::move(mutex.error()));
     auto acquired = ((*mutex).*acquire)(call);
@@ -81,10 +80,7 @@ conclave_code conclave_multi_lock_commit_and_unlock(conclave_multi_lock* lock, c
 }
 
 conclave_code conclave_multi_lock_unlock(conclave_multi_lock* lock, int64_t timeout_ms, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"lock", lock}}); !given) return given;
-    return lock->lock.unlock(call_of(timeout_ms));
-  });
+  return guarded({{"lock", lock}}, error, [&]() -> Status { return lock->lock.unlock(call_of(timeout_ms)); });
 }
 
 void conclave_multi_lock_free(conclave_multi_lock* lock) { delete lock; }

@@ -52,10 +52,7 @@ conclave_code conclave_lock_commit_and_unlock(conclave_lock* lock, const conclav
 }
 
 conclave_code conclave_lock_unlock(conclave_lock* lock, int64_t timeout_ms, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"lock", lock}}); !given) return given;
-    return lock->lock.unlock(call_of(timeout_ms));
-  });
+  return guarded({{"lock", lock}}, error, [&]() -> Status { return lock->lock.unlock(call_of(timeout_ms)); });
 }
 
 void conclave_lock_free(conclave_lock* lock) { delete lock; }

@@ -23,8 +23,7 @@ template <class Kind>
 conclave_code pop(conclave_client* client, conclave_str name, const conclave::CallOptions& call, conclave_item** item,
                   conclave_error* error) {
   if (item != nullptr) *item = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}, {"item", item}}); !given) return given;
+  return guarded({{"client", client}, {"item", item}}, error, [&]() -> Status {
     auto value = Kind(client->client, text(name)).pop(call);
     if (!value) return fail(std::move(value.error()));
     *item = new_item(std::move(*value));
@@ -36,8 +35,7 @@ template <class Kind>
 conclave_code try_pop(conclave_client* client, conclave_str name, std::int64_t timeout_ms, conclave_item** item,
                       conclave_error* error) {
   if (item != nullptr) *item = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}, {"item", item}}); !given) return given;
+  return guarded({{"client", client}, {"item", item}}, error, [&]() -> Status {
     auto value = Kind(client->client, text(name)).try_pop(call_of(timeout_ms));
     if (!value) return fail(std::move(value.error()));
     *item = wrapped(new_item, std::move(*value));
@@ -54,10 +52,8 @@ void conclave_item_free(conclave_item* item) { delete item; }
 
 conclave_code conclave_queue_push(conclave_client* client, conclave_str name, conclave_str value, int64_t timeout_ms,
                                   conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
-    return Queue(client->client, text(name)).push(view(value), call_of(timeout_ms));
-  });
+  return guarded({{"client", client}}, error,
+                 [&]() -> Status { return Queue(client->client, text(name)).push(view(value), call_of(timeout_ms)); });
 }
 
 conclave_code conclave_queue_pop(conclave_client* client, conclave_str name, int64_t timeout_ms, conclave_stop* stop,
@@ -72,8 +68,7 @@ conclave_code conclave_queue_try_pop(conclave_client* client, conclave_str name,
 
 conclave_code conclave_priority_queue_push(conclave_client* client, conclave_str name, conclave_str value,
                                            uint16_t priority, int64_t timeout_ms, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}}); !given) return given;
+  return guarded({{"client", client}}, error, [&]() -> Status {
     return PriorityQueue(client->client, text(name)).push(view(value), priority, call_of(timeout_ms));
   });
 }

@@ -84,9 +84,7 @@ conclave::Result<conclave::ServiceOptions> service_from(const conclave_service_o
 conclave_code conclave_register(conclave_client* client, const conclave_service_options* options,
                                 conclave_registration** registration, conclave_error* error) {
   if (registration != nullptr) *registration = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}, {"options", options}, {"registration", registration}}); !given)
-      return given;
+  return guarded({{"client", client}, {"options", options}, {"registration", registration}}, error, [&]() -> Status {
     auto read =
         options_of<conclave_service_options>(options, CONCLAVE_SERVICE_OPTIONS_INIT, "conclave_service_options");
     if (!read) return fail(std::move(read.error()));
@@ -112,16 +110,13 @@ conclave_registration_state_code conclave_registration_state(const conclave_regi
 
 conclave_code conclave_registration_wait_ready(conclave_registration* registration, int64_t timeout_ms,
                                                conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"registration", registration}}); !given) return given;
-    return registration->registration.wait_ready(call_of(timeout_ms));
-  });
+  return guarded({{"registration", registration}}, error,
+                 [&]() -> Status { return registration->registration.wait_ready(call_of(timeout_ms)); });
 }
 
 conclave_code conclave_registration_set_weight(conclave_registration* registration, int64_t weight, int64_t timeout_ms,
                                                conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"registration", registration}}); !given) return given;
+  return guarded({{"registration", registration}}, error, [&]() -> Status {
     if (auto valid = check_weight(weight); !valid) return valid;
     return registration->registration.set_weight(static_cast<int>(weight), call_of(timeout_ms));
   });
@@ -129,8 +124,7 @@ conclave_code conclave_registration_set_weight(conclave_registration* registrati
 
 conclave_code conclave_registration_set_metadata(conclave_registration* registration, const conclave_pair* metadata,
                                                  size_t metadata_count, int64_t timeout_ms, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"registration", registration}}); !given) return given;
+  return guarded({{"registration", registration}}, error, [&]() -> Status {
     auto entries = map_of(metadata, metadata_count, "metadata");
     if (!entries) return fail(std::move(entries.error()));
     return registration->registration.set_metadata(std::move(*entries), call_of(timeout_ms));
@@ -139,18 +133,15 @@ conclave_code conclave_registration_set_metadata(conclave_registration* registra
 
 conclave_code conclave_registration_drain(conclave_registration* registration, int64_t grace_ms,
                                           conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"registration", registration}}); !given) return given;
+  return guarded({{"registration", registration}}, error, [&]() -> Status {
     return registration->registration.drain(drain_options(*registration, grace_ms, nullptr));
   });
 }
 
 conclave_code conclave_registration_close(conclave_registration* registration, int64_t timeout_ms,
                                           conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"registration", registration}}); !given) return given;
-    return registration->registry.close(call_of(timeout_ms));
-  });
+  return guarded({{"registration", registration}}, error,
+                 [&]() -> Status { return registration->registry.close(call_of(timeout_ms)); });
 }
 
 void conclave_registration_free(conclave_registration* registration) { delete registration; }

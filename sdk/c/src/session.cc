@@ -32,8 +32,7 @@ conclave::Result<conclave::SessionOptions> session_from(const conclave_session_o
 conclave_code conclave_session_open(conclave_client* client, const conclave_session_options* options,
                                     conclave_session** session, conclave_error* error) {
   if (session != nullptr) *session = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}, {"session", session}}); !given) return given;
+  return guarded({{"client", client}, {"session", session}}, error, [&]() -> Status {
     auto wanted = session_from(options);
     if (!wanted) return fail(std::move(wanted.error()));
     auto opened = conclave::Session::open(client->client, std::move(*wanted));
@@ -56,17 +55,13 @@ int64_t conclave_session_ttl_s(const conclave_session* session) {
 }
 
 conclave_code conclave_session_wait_ready(conclave_session* session, int64_t timeout_ms, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"session", session}}); !given) return given;
-    return session->session.wait_ready(call_of(timeout_ms));
-  });
+  return guarded({{"session", session}}, error,
+                 [&]() -> Status { return session->session.wait_ready(call_of(timeout_ms)); });
 }
 
 conclave_code conclave_session_close(conclave_session* session, int64_t timeout_ms, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"session", session}}); !given) return given;
-    return session->session.close(call_of(timeout_ms));
-  });
+  return guarded({{"session", session}}, error,
+                 [&]() -> Status { return session->session.close(call_of(timeout_ms)); });
 }
 void conclave_session_orphan(conclave_session* session) {
   if (session != nullptr) session->session.orphan();

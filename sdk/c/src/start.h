@@ -43,8 +43,7 @@ auto handler(void (*done)(Handle, const conclave_error*, void*), void* user, Wra
 // Checks the pointers and the callback, and runs `body`. That starts the call, or returns an error without starting it.
 template <class Done, class Body>
 conclave_code start(std::initializer_list<Needed> needed, Done done, conclave_error* error, Body body) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need(needed); !given) return given;
+  return guarded(needed, error, [&]() -> Status {
     if (done == nullptr) return fail(Code::kInvalidArgument, "done: must not be NULL");
     if constexpr (std::is_void_v<decltype(body())>) {
       body();

@@ -95,8 +95,7 @@ void conclave_txn_get(conclave_txn* txn, conclave_branch branch, conclave_str ke
 conclave_code conclave_commit(conclave_client* client, const conclave_txn* txn, int64_t timeout_ms, conclave_stop* stop,
                               conclave_txn_result** result, conclave_error* error) {
   if (result != nullptr) *result = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}, {"txn", txn}}); !given) return given;
+  return guarded({{"client", client}, {"txn", txn}}, error, [&]() -> Status {
     if (txn->bad) return fail(*txn->bad);
     auto done = client->client.commit(txn->txn, call_of(timeout_ms, stop));
     if (!done) return fail(std::move(done.error()));

@@ -51,8 +51,7 @@ static_assert(static_cast<int>(conclave::EventType::kDelete) == CONCLAVE_EVENT_D
 conclave_code conclave_watch_open(conclave_client* client, const conclave_watch_options* options,
                                   conclave_watch** watch, conclave_error* error) {
   if (watch != nullptr) *watch = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"client", client}, {"options", options}, {"watch", watch}}); !given) return given;
+  return guarded({{"client", client}, {"options", options}, {"watch", watch}}, error, [&]() -> Status {
     auto read = options_of<conclave_watch_options>(options, CONCLAVE_WATCH_OPTIONS_INIT, "conclave_watch_options");
     if (!read) return fail(std::move(read.error()));
     auto opened = conclave::Watch::open(client->client, {.key = text(read->key),
@@ -70,17 +69,13 @@ conclave_code conclave_watch_open(conclave_client* client, const conclave_watch_
 }
 
 conclave_code conclave_watch_wait_ready(conclave_watch* watch, int64_t timeout_ms, conclave_error* error) {
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"watch", watch}}); !given) return given;
-    return watch->watch.wait_ready(call_of(timeout_ms));
-  });
+  return guarded({{"watch", watch}}, error, [&]() -> Status { return watch->watch.wait_ready(call_of(timeout_ms)); });
 }
 
 conclave_code conclave_watch_next(conclave_watch* watch, int64_t timeout_ms, conclave_stop* stop,
                                   conclave_watch_batch** batch, conclave_error* error) {
   if (batch != nullptr) *batch = nullptr;
-  return guarded(error, [&]() -> Status {
-    if (auto given = need({{"watch", watch}, {"batch", batch}}); !given) return given;
+  return guarded({{"watch", watch}, {"batch", batch}}, error, [&]() -> Status {
     auto next = watch->watch.next(call_of(timeout_ms, stop));
     if (!next) return fail(std::move(next.error()));
     *batch = new_batch(std::move(*next));
