@@ -11,6 +11,7 @@
 
 #include "age/age_text.h"
 #include "age/primitives.h"
+#include "codec/utf8.h"
 #include "conclave/age.h"
 #include "document/text.h"
 
@@ -22,17 +23,9 @@ constexpr std::size_t kKeyFileBytesMax = 1U << 20U;
 constexpr int kPollMs = 50;
 constexpr std::chrono::milliseconds kPipeTimeout = std::chrono::minutes(10);  // the writer may prompt for a passphrase
 
-std::string ascii_lower(std::string_view given) {
-  std::string text(given);
-  for (char& letter : text) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-  }
-  return text;
-}
-
 // Also the kinds that are not supported: post-quantum, plugin and SSH keys. Plugins' file names are in lower case.
 bool contains_identity(std::string_view text) {
-  const std::string lower = ascii_lower(text);
+  const std::string lower = internal::ascii_lowercase(text);
   return text.contains("AGE-PLUGIN-") ||
          std::ranges::any_of(std::array{"age-secret-key-1", "age-secret-key-pq-1", "private key-----"},
                              [&](const char* marker) { return lower.contains(marker); });
@@ -51,7 +44,7 @@ std::uint32_t add_to_checksum(std::uint32_t sum, std::uint32_t digit) {
 std::optional<std::string> decode_key(std::string_view given, std::string_view label) {
   constexpr std::string_view kAlphabet = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
   constexpr std::size_t kDigits = 52 + 6;
-  const std::string text = ascii_lower(given);
+  const std::string text = internal::ascii_lowercase(given);
   if (!text.starts_with(std::string(label) + "1") || text.size() != label.size() + 1 + kDigits) return std::nullopt;
   std::uint32_t sum = 1;
   for (const char letter : label) sum = add_to_checksum(sum, static_cast<unsigned char>(letter) / 32U);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "codec/utf8.h"
 #include "document/text.h"
 
 namespace conclave::inline v1::internal::age {
@@ -9,14 +10,7 @@ namespace {
 
 // Concatenated files have byte order marks in the middle, and pasted text has no-break and zero-width spaces.
 std::string_view trim_spaces(std::string_view line) {
-  for (std::size_t size = 0; size != line.size();) {
-    size = line.size();
-    for (const std::string_view space : {" ", "\t", "\xC2\xA0", "\xE2\x80\x8B", "\xEF\xBB\xBF"}) {
-      if (line.starts_with(space)) line.remove_prefix(space.size());
-      if (line.ends_with(space)) line.remove_suffix(space.size());
-    }
-  }
-  return line;
+  return strip_any(line, {" ", "\t", "\xC2\xA0", "\xE2\x80\x8B", "\xEF\xBB\xBF"});
 }
 
 }  // namespace

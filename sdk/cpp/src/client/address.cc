@@ -8,6 +8,8 @@
 #include <charconv>
 #include <optional>
 
+#include "codec/utf8.h"
+
 namespace conclave::inline v1::internal {
 
 namespace {
@@ -46,22 +48,7 @@ Result<std::uint16_t> parse_port_number(std::string_view text) {
 }  // namespace
 
 std::string_view strip_padding(std::string_view text) {
-  constexpr std::string_view kPadding[] = {" ", "\t", "\r", "\n", "\xC2\xA0", "\xEF\xBB\xBF"};
-  for (std::size_t before = 0; before != text.size();) {
-    before = text.size();
-    for (const std::string_view padding : kPadding) {
-      if (text.starts_with(padding)) text.remove_prefix(padding.size());
-      if (text.ends_with(padding)) text.remove_suffix(padding.size());
-    }
-  }
-  return text;
-}
-
-std::string ascii_lowercase(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return lower;
+  return strip_any(text, {" ", "\t", "\r", "\n", "\xC2\xA0", "\xEF\xBB\xBF"});
 }
 
 bool is_valid_host(std::string_view host) {

@@ -25,6 +25,5 @@ bool is_loopback_host(std::string_view host);
 
 // Removes a leading byte order mark and surrounding white space, including no-break spaces.
 std::string_view strip_padding(std::string_view text);
-std::string ascii_lowercase(std::string_view text);
 
 }  // namespace conclave::inline v1::internal

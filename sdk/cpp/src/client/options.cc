@@ -6,6 +6,7 @@
 #include "client/address.h"
 #include "client/calls/proxy_reply.h"
 #include "client/members/endpoint_urls.h"
+#include "codec/utf8.h"
 #include "conclave/client.h"
 
 namespace conclave {

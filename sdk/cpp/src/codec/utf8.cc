@@ -46,6 +46,24 @@ void internal::append_escaped(std::string& out, std::string_view bytes) {
   }
 }
 
+std::string internal::ascii_lowercase(std::string_view text) {
+  std::string lower(text);
+  for (char& c : lower)
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  return lower;
+}
+
+std::string_view internal::strip_any(std::string_view text, std::initializer_list<std::string_view> paddings) {
+  for (std::size_t before = 0; before != text.size();) {
+    before = text.size();
+    for (const std::string_view padding : paddings) {
+      if (text.starts_with(padding)) text.remove_prefix(padding.size());
+      if (text.ends_with(padding)) text.remove_suffix(padding.size());
+    }
+  }
+  return text;
+}
+
 std::string internal::escape_controls(std::string_view text) {
   std::string out;
   while (!text.empty()) {

@@ -1,7 +1,8 @@
-// UTF-8 primitives behind conclave/text.h.
+// UTF-8 and ASCII primitives behind conclave/text.h. None depends on the locale.
 #pragma once
 
 #include <cstddef>
+#include <initializer_list>
 #include <string>
 #include <string_view>
 
@@ -17,5 +18,9 @@ void append_utf8(std::string& out, char32_t code_point);  // also a surrogate, w
 bool is_control_character(std::string_view character);
 void append_escaped(std::string& out, std::string_view bytes);  // each byte as \n, \r, \t or \xNN
 std::string escape_controls(std::string_view text);             // escapes those characters and invalid UTF-8
+
+std::string ascii_lowercase(std::string_view text);
+// Removes any sequence of `paddings` from both ends.
+std::string_view strip_any(std::string_view text, std::initializer_list<std::string_view> paddings);
 
 }  // namespace conclave::inline v1::internal

@@ -11,6 +11,7 @@
 
 #include "client/address.h"
 #include "client/calls/proxy_reply.h"
+#include "codec/utf8.h"
 #include "discovery/record.h"
 
 namespace conclave::inline v1::internal {

@@ -6,6 +6,8 @@
 #include <charconv>
 #include <cstdint>
 
+#include "codec/utf8.h"
+
 namespace conclave::inline v1::internal {
 
 namespace {
@@ -34,9 +36,8 @@ std::optional<EndpointUrl> parse_endpoint_url(std::string_view text) {
   const bool bracketed = text.starts_with('[');
   const std::size_t end = bracketed ? text.find(']') : std::min(text.find(':'), text.size());
   if (end == std::string_view::npos) return std::nullopt;
-  EndpointUrl url{.host = std::string(bracketed ? text.substr(1, end - 1) : text.substr(0, end)),
+  EndpointUrl url{.host = ascii_lowercase(bracketed ? text.substr(1, end - 1) : text.substr(0, end)),
                   .port = secure ? 443 : 80};
-  for (char& c : url.host) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
   if (!(bracketed ? is_ipv6_address(url.host) : is_host_name(url.host))) return std::nullopt;
 
   text.remove_prefix(end + (bracketed ? 1 : 0));

@@ -17,7 +17,6 @@ class Settle {
     return std::min(now + quiet_, first_ + 10 * quiet_);
   }
   void over() { first_ = kNever; }
-  bool is_waiting() const { return first_ != kNever; }
 
  private:
   const std::chrono::milliseconds quiet_;

@@ -6,6 +6,7 @@
 #include "client/address.h"
 #include "client/calls/proxy_reply.h"
 #include "client/members/endpoints.h"
+#include "codec/utf8.h"
 #include "http/transport.h"
 
 namespace conclave::inline v1::internal {
