@@ -5,12 +5,12 @@
 #include <unistd.h>
 
 #include <cstdlib>
-#include <filesystem>
 #include <fstream>
 #include <functional>
 #include <string>
 
 #include "client/core.h"
+#include "support/test_files.h"
 #include "support/test_paths.h"
 #include "support/test_releases.h"
 #include "support/test_server.h"
@@ -80,14 +80,12 @@ TEST(CScenarios, WatchTellsWhatAGapHid) {
 
 class CCredentials : public ::testing::Test {
  protected:
-  void SetUp() override { ASSERT_NE(::mkdtemp(directory_.data()), nullptr); }
-  void TearDown() override { std::filesystem::remove_all(directory_); }
-  std::string directory_ = "/tmp/conclave-c-test-XXXXXX";
+  const testing::TemporaryDirectory directory_;
 };
 
 TEST_F(CCredentials, MutualTls) {
-  const std::string cert = directory_ + "/cert.pem";
-  const std::string key = directory_ + "/key.pem";
+  const std::string cert = directory_("cert.pem");
+  const std::string key = directory_("key.pem");
   const std::string command =
       "openssl req -x509 -days 2 -subj /O=test -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
       "-addext subjectAltName=DNS:etcd.test -keyout " +
@@ -96,7 +94,7 @@ TEST_F(CCredentials, MutualTls) {
   const testing::TestServer server(
       {.scheme = "https",
        .arguments = {"--cert-file=" + cert, "--key-file=" + key, "--trusted-ca-file=" + cert, "--client-cert-auth"}});
-  EXPECT_EQ(run_program("mutual_tls", server, directory_), 0);
+  EXPECT_EQ(run_program("mutual_tls", server, directory_.path()), 0);
 }
 
 TEST_F(CCredentials, PasswordLogin) {
@@ -112,18 +110,18 @@ TEST_F(CCredentials, PasswordLogin) {
   call("/v3/auth/role/add", Json::object().set("name", "root"));
   call("/v3/auth/user/grant", Json::object().set("user", "root").set("role", "root"));
   call("/v3/auth/enable", Json::object());
-  std::ofstream(directory_ + "/password") << "secret\n";
-  EXPECT_EQ(run_program("password_login", server, directory_), 0);
+  std::ofstream(directory_("password")) << "secret\n";
+  EXPECT_EQ(run_program("password_login", server, directory_.path()), 0);
 }
 
 TEST_F(CCredentials, ConfigurationMergesLayersAndDecrypts) {
-  const std::string command = "cd " + directory_ +
+  const std::string command = "cd " + directory_.path() +
                               " && age-keygen -o orders.key && age-keygen -o other.key"
                               " && echo 'db: {password: hunter2}' | age -e -a -i orders.key -o right.age"
                               " && echo 'db: {password: other}' | age -e -a -i other.key -o wrong.age";
   ASSERT_EQ(std::system(command.c_str()), 0);
   const testing::TestServer server;
-  EXPECT_EQ(run_program("config_layers", server, directory_), 0);
+  EXPECT_EQ(run_program("config_layers", server, directory_.path()), 0);
 }
 
 TEST(CScenarios, ThatAreUnknownFail) { EXPECT_EQ(run_scenario("no_such_scenario"), 2); }

@@ -9,9 +9,9 @@
 #include <chrono>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 #include <thread>
 
+#include "support/test_files.h"
 #include "support/test_paths.h"
 
 namespace conclave::age_test {
@@ -24,11 +24,7 @@ constexpr std::string_view kPlain = "database:\n  password: golden-secret\n";
 
 std::string golden_path(const std::string& name) { return testing::source_path("tests/golden/secrets-1/" + name); }
 
-std::string golden(const std::string& name) {
-  std::ostringstream bytes;
-  bytes << std::ifstream(golden_path(name)).rdbuf();
-  return bytes.str();
-}
+std::string golden(const std::string& name) { return testing::text_of_file(golden_path(name)); }
 
 // The text as editors and shells save it.
 std::vector<std::string> variations_of(const std::string& text) {

@@ -1,7 +1,6 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <fstream>
 #include <future>
 #include <string>
 #include <utility>
@@ -9,6 +8,7 @@
 
 #include "client/calls/admission.h"
 #include "conclave/async.h"
+#include "support/test_files.h"
 #include "support/test_server.h"
 
 namespace conclave::async_test {
@@ -17,13 +17,6 @@ namespace {
 using namespace std::chrono_literals;
 using testing::TestServer;
 
-int threads_of_this_process() {
-  std::ifstream status("/proc/self/status");
-  for (std::string line; std::getline(status, line);)
-    if (line.starts_with("Threads:")) return std::stoi(line.substr(8));
-  return -1;
-}
-
 TEST(Async, NeedsNoThreadForEachCall) {
   constexpr int kCalls = 3 * static_cast<int>(internal::kApplicationCalls.slots);
   TestServer server;
@@ -31,11 +24,11 @@ TEST(Async, NeedsNoThreadForEachCall) {
   (void)client.put("k", "v").or_throw();
   (void)get_async(client, "k").get().or_throw();
   server.pause();
-  const int before = threads_of_this_process();
+  const auto before = testing::count_threads();
   std::vector<std::future<Result<PutResult>>> puts;
   for (int i = 0; i < kCalls; ++i)
     puts.push_back(put_async(client, "a/" + std::to_string(i), "v", {.call = {.timeout = 60s}}));
-  EXPECT_LE(threads_of_this_process(), before + 4);  // those of the transport, which are made when needed
+  EXPECT_LE(testing::count_threads(), before + 4);  // those of the transport, which are made when needed
   server.resume();
   for (auto& put : puts) (void)put.get().or_throw();
   EXPECT_EQ(range_async(client, {.key = "a/", .prefix = true}).get().or_throw().count, kCalls);

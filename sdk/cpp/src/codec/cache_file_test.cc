@@ -5,7 +5,8 @@
 
 #include <filesystem>
 #include <fstream>
-#include <sstream>
+
+#include "support/test_files.h"
 
 namespace conclave {
 namespace {
@@ -16,19 +17,11 @@ using internal::write_cache_file;
 
 class CacheFile : public ::testing::Test {
  protected:
-  CacheFile() {
-    std::string pattern = ::testing::TempDir() + "cache-XXXXXX";
-    folder_ = ::mkdtemp(pattern.data());
-    path_ = folder_ + "/copy.json";
-  }
-  ~CacheFile() override { std::filesystem::remove_all(folder_); }
-  std::size_t files() const {
-    return static_cast<std::size_t>(std::distance(std::filesystem::directory_iterator(folder_), {}));
-  }
-  std::string text() const { return (std::stringstream() << std::ifstream(path_).rdbuf()).str(); }
+  std::size_t files() const { return testing::count_entries(directory_.path()); }
+  std::string text() const { return testing::text_of_file(path_); }
 
-  std::string folder_;
-  std::string path_;
+  const testing::TemporaryDirectory directory_;
+  const std::string path_ = directory_("copy.json");
 };
 
 TEST_F(CacheFile, ReplacesTheWholeAndLeavesNothingBehind) {

@@ -1,7 +1,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <filesystem>
 #include <future>
 #include <stdexcept>
 
@@ -10,8 +9,8 @@
 #include "config/adoption_reporter.h"
 #include "config/config_values.h"
 #include "runtime/guarded.h"
-#include "runtime/random.h"
 #include "support/test_auth.h"
+#include "support/test_files.h"
 #include "support/test_log.h"
 #include "support/test_releases.h"
 #include "support/test_server.h"
@@ -26,17 +25,13 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using testing::LogCounter;
 using testing::ReleaseWriter;
+using testing::soon;
 using ::testing::StartsWith;
 using Reloader = ConfigReloader<std::string>;
 using Report = internal::releases::ReportRecord;
 
 constexpr const char* kPrefix = "config/orders/";
 constexpr const char* kModeKey = "config/orders/mode";
-
-template <class Condition>
-bool soon(Condition condition) {
-  return testing::eventually(condition, 30s);
-}
 
 ReleaseWriter::Values mode(std::string value) { return {{"mode", std::move(value)}}; }
 
@@ -101,7 +96,6 @@ bool reports(const ReleaseWriter& releases, const std::string& id, std::int64_t 
 class ConfigAdoption : public ::testing::Test {
  protected:
   ConfigAdoption() { releases.publish(mode("one")); }
-  ~ConfigAdoption() override { std::filesystem::remove(cache); }
 
   Report report_of(const std::string& id) const { return releases.report(id).value_or(Report{}); }
   std::string rejection_of(const std::string& id) const {
@@ -115,7 +109,8 @@ class ConfigAdoption : public ::testing::Test {
   testing::TestServer server;
   Client client = server.client();
   ReleaseWriter releases{client, kPrefix};
-  const std::string cache = ::testing::TempDir() + "conclave-adoption-" + internal::random_hex(16);
+  const testing::TemporaryDirectory directory;
+  const std::string cache = directory("cache");
 };
 
 TEST_F(ConfigAdoption, AValidationThatIsInterruptedByStoppingOpenIsNoRejection) {

@@ -1,11 +1,11 @@
 #include <gtest/gtest.h>
 
 #include <condition_variable>
-#include <filesystem>
 #include <mutex>
 #include <stdexcept>
 
 #include "conclave/config.h"
+#include "support/test_files.h"
 #include "support/test_log.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
@@ -190,9 +190,8 @@ TEST(ConfigReloader, WithoutAValidSetThereIsNoObject) {
 
 TEST(ConfigReloader, StartsFromItsCopyAndGoesOnWithTheServer) {
   TestServer server;
-  std::string pattern = ::testing::TempDir() + "config-XXXXXX";
-  const std::string folder = ::mkdtemp(pattern.data());
-  const std::string file = folder + "/orders.json";
+  const testing::TemporaryDirectory directory;
+  const std::string file = directory("orders.json");
   Told told;
   {
     const Client client = server.client();
@@ -211,7 +210,6 @@ TEST(ConfigReloader, StartsFromItsCopyAndGoesOnWithTheServer) {
     EXPECT_EQ(config.snapshot()->value.workers, 6);
     EXPECT_EQ(config.snapshot()->source, ViewSource::kServer);
   }
-  std::filesystem::remove_all(folder);
 }
 
 TEST(ConfigReloader, FollowsThroughARestartOfTheServer) {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include <filesystem>
+#include "support/test_files.h"
 
 namespace conclave {
 namespace {
@@ -28,9 +28,8 @@ TEST(ConfigValues, AreNamedByWhatFollowsThePrefix) {
 }
 
 TEST(ConfigValues, OnDiskAreWhatWasWrittenOfThatPrefix) {
-  std::string pattern = ::testing::TempDir() + "config-XXXXXX";
-  const std::string folder = ::mkdtemp(pattern.data());
-  const std::string path = folder + "/config.json";
+  const testing::TemporaryDirectory directory;
+  const std::string path = directory("config.json");
   const ConfigValues config{.values = {{"a", std::string("\0\xff", 2)}, {"", "b"}}, .revision = Revision{42}};
   ASSERT_TRUE(write_config(path, "config/", config));
   const auto read = read_config(path, "config/");
@@ -39,7 +38,6 @@ TEST(ConfigValues, OnDiskAreWhatWasWrittenOfThatPrefix) {
   EXPECT_EQ(read->revision, config.revision);
   EXPECT_EQ(read_config(path, "other/").error().code, Code::kInvalidArgument);
   EXPECT_EQ(read_config(path + ".not", "config/").error().code, Code::kNotFound);
-  std::filesystem::remove_all(folder);
 }
 
 }  // namespace

@@ -2,12 +2,11 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
-#include <filesystem>
 #include <stdexcept>
 
 #include "conclave/config.h"
 #include "config/config_values.h"
-#include "runtime/random.h"
+#include "support/test_files.h"
 #include "support/test_log.h"
 #include "support/test_releases.h"
 #include "support/test_server.h"
@@ -25,8 +24,6 @@ using Reloader = ConfigReloader<Settings>;
 
 class ConfigRejection : public ::testing::Test {
  protected:
-  ~ConfigRejection() override { std::filesystem::remove(cache); }
-
   Reloader open() const { return Reloader::open(client, options).or_throw(); }
   void store(const std::string& workers) const { (void)client.put("app/workers", workers).or_throw(); }
   void erase() const { (void)client.del("app/workers").or_throw(); }
@@ -44,7 +41,8 @@ class ConfigRejection : public ::testing::Test {
 
   testing::TestServer server;
   Client client = server.client();
-  const std::string cache = ::testing::TempDir() + "conclave-rejection-" + internal::random_hex(16);
+  const testing::TemporaryDirectory directory;
+  const std::string cache = directory("cache");
   std::atomic<int> rejections = 0;
   ConfigOptions<Settings> options{.prefix = "app/",
                                   .bind = Fields<Settings>().optional("workers", &Settings::workers),

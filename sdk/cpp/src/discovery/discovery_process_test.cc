@@ -14,6 +14,7 @@
 #include "codec/codec.h"
 #include "conclave/conclave.h"
 #include "discovery/record.h"
+#include "support/test_files.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
@@ -40,19 +41,6 @@ void put_record(const Client& client, const std::string& id, const std::string& 
            R"({"v":1,"id":")" + id + R"(","service":"pay","address":"127.0.0.1","port":80)" + more + "}")
       .or_throw();
 }
-
-class Folder {
- public:
-  Folder() {
-    char name[] = "/tmp/conclave-discovery-XXXXXX";
-    path_ = ::mkdtemp(name);
-  }
-  ~Folder() { std::filesystem::remove_all(path_); }
-  std::string file() const { return path_ + "/copy"; }
-
- private:
-  std::string path_;
-};
 
 TEST(Discovery, SeesInstancesComeChangeAndGo) {
   TestServer server;
@@ -202,18 +190,18 @@ TEST(Discovery, TellsOfChangesConflatedAndNeverAfterItsEnd) {
 }
 
 TEST(Discovery, StartsFromItsCopyOnDiskAndThenFollowsTheServer) {
-  const Folder folder;
+  const testing::TemporaryDirectory directory;
   TestServer server;
   {
     const Client client = server.client();
     put_record(client, "kept", R"(,"zone":"eu")");
-    auto view = Discovery::open(client, {.service = "pay", .cache_file = folder.file()}).or_throw();
+    auto view = Discovery::open(client, {.service = "pay", .cache_file = directory("copy")}).or_throw();
     view.wait_ready({.timeout = 5s}).or_throw();
-    ASSERT_TRUE(eventually([&] { return std::filesystem::exists(folder.file()); }));
+    ASSERT_TRUE(eventually([&] { return std::filesystem::exists(directory("copy")); }));
   }
   server.kill();
   const Client client = server.client();
-  auto view = Discovery::open(client, {.service = "pay", .cache_file = folder.file()}).or_throw();
+  auto view = Discovery::open(client, {.service = "pay", .cache_file = directory("copy")}).or_throw();
   ASSERT_TRUE(view.wait_ready({.timeout = 1s}));
   EXPECT_EQ(view.snapshot()->source, ViewSource::kDisk);
   EXPECT_EQ(view.pick()->instance().zone, "eu");
@@ -224,46 +212,46 @@ TEST(Discovery, StartsFromItsCopyOnDiskAndThenFollowsTheServer) {
 }
 
 TEST(Discovery, UsesTheCopyByItselfWhenNobodyWaits) {
-  const Folder folder;
+  const testing::TemporaryDirectory directory;
   TestServer server;
   auto options = server.options();
   options.call_timeout = 300ms;
   {
     const Client client = server.client();
     put_record(client, "kept");
-    auto view = Discovery::open(client, {.service = "pay", .cache_file = folder.file()}).or_throw();
-    ASSERT_TRUE(eventually([&] { return std::filesystem::exists(folder.file()); }));
+    auto view = Discovery::open(client, {.service = "pay", .cache_file = directory("copy")}).or_throw();
+    ASSERT_TRUE(eventually([&] { return std::filesystem::exists(directory("copy")); }));
   }
   server.kill();
   const Client client = Client::open(options).or_throw();
-  auto view = Discovery::open(client, {.service = "pay", .cache_file = folder.file()}).or_throw();
+  auto view = Discovery::open(client, {.service = "pay", .cache_file = directory("copy")}).or_throw();
   EXPECT_TRUE(eventually([&] { return view.snapshot()->source == ViewSource::kDisk; }));
 }
 
 TEST(Discovery, DoesNotUseADamagedCopyOrThatOfAnotherService) {
-  const Folder folder;
+  const testing::TemporaryDirectory directory;
   TestServer server;
   {
     const Client client = server.client();
     put_record(client, "kept");
-    auto view = Discovery::open(client, {.service = "pay", .cache_file = folder.file()}).or_throw();
-    ASSERT_TRUE(eventually([&] { return std::filesystem::exists(folder.file()); }));
+    auto view = Discovery::open(client, {.service = "pay", .cache_file = directory("copy")}).or_throw();
+    ASSERT_TRUE(eventually([&] { return std::filesystem::exists(directory("copy")); }));
   }
   server.kill();
   const Client client = server.client();
-  auto other = Discovery::open(client, {.service = "pay-eu", .cache_file = folder.file()}).or_throw();
+  auto other = Discovery::open(client, {.service = "pay-eu", .cache_file = directory("copy")}).or_throw();
   EXPECT_FALSE(other.wait_ready({.timeout = 400ms}));
-  std::string text = (std::stringstream() << std::ifstream(folder.file()).rdbuf()).str();
+  std::string text = testing::text_of_file(directory("copy"));
   text.replace(text.find("127.0.0.1"), 9, "127.0.0.9");
-  std::ofstream(folder.file()) << text;
-  auto view = Discovery::open(client, {.service = "pay", .cache_file = folder.file()}).or_throw();
+  std::ofstream(directory("copy")) << text;
+  auto view = Discovery::open(client, {.service = "pay", .cache_file = directory("copy")}).or_throw();
   const auto ready = view.wait_ready({.timeout = 400ms});
   ASSERT_FALSE(ready);
   EXPECT_NE(ready.error().message.find("checksum"), std::string::npos) << ready.error().message;
 }
 
 TEST(Discovery, FindsRegistrationsOfOtherProgramsAndCachesThem) {
-  const Folder folder;
+  const testing::TemporaryDirectory directory;
   TestServer server;
   const auto addresses = [](const Discovery& view) {
     view.wait_ready({.timeout = 1s}).or_throw();
@@ -283,13 +271,13 @@ TEST(Discovery, FindsRegistrationsOfOtherProgramsAndCachesThem) {
     EXPECT_EQ(addresses(view), expected);
     // The cache file also holds the instances that the filter leaves out.
     const auto filtered =
-        Discovery::open(client, {.service = "user-api", .cache_file = folder.file(), .filter = {.version = "9"}})
+        Discovery::open(client, {.service = "user-api", .cache_file = directory("copy"), .filter = {.version = "9"}})
             .or_throw();
-    ASSERT_TRUE(eventually([&] { return std::filesystem::exists(folder.file()); }));
+    ASSERT_TRUE(eventually([&] { return std::filesystem::exists(directory("copy")); }));
   }
   server.kill();
   EXPECT_EQ(
-      addresses(Discovery::open(server.client(), {.service = "user-api", .cache_file = folder.file()}).or_throw()),
+      addresses(Discovery::open(server.client(), {.service = "user-api", .cache_file = directory("copy")}).or_throw()),
       expected);
 }
 

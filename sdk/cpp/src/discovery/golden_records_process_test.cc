@@ -3,12 +3,11 @@
 
 #include <filesystem>
 #include <fstream>
-#include <iterator>
 #include <string>
 
 #include "conclave/conclave.h"
 #include "conclave/service_record.h"
-#include "runtime/random.h"
+#include "support/test_files.h"
 #include "support/test_paths.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
@@ -18,11 +17,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-std::string content_of(const std::string& path) {
-  std::ifstream file(path);
-  return {std::istreambuf_iterator<char>(file), {}};
-}
-
 TEST(GoldenRecords, AreReadAndWrittenUnchanged) {
   testing::TestServer server;
   const Client client = server.client();
@@ -31,14 +25,17 @@ TEST(GoldenRecords, AreReadAndWrittenUnchanged) {
     EXPECT_EQ(encode_service_record(decode_service_record(key, value).or_throw()).or_throw(), value);
     (void)client.put(key, value).or_throw();
   }
-  const std::string unknown = content_of(testing::source_path("tests/golden/services-1-optional/unknown.json"));
+  const std::string unknown =
+      testing::text_of_file(testing::source_path("tests/golden/services-1-optional/unknown.json"));
   EXPECT_EQ(encode_service_record(decode_service_record("/services/pay/u", unknown).or_throw()).or_throw() + '\n',
             unknown);
-  const std::string cache = ::testing::TempDir() + "conclave-" + internal::random_hex(16);
+  const testing::TemporaryDirectory directory;
+  const std::string cache = directory("cache");
   DiscoveryOptions options{.service = "pay", .cache_file = cache, .filter = {.tags = {"bLUE"}}};
   const auto writer = Discovery::open(client, options).or_throw();
   ASSERT_TRUE(testing::eventually([&] { return std::filesystem::exists(cache); }));
-  ASSERT_EQ(content_of(cache), content_of(testing::source_path("tests/golden/services-1/cache.json")));
+  ASSERT_EQ(testing::text_of_file(cache),
+            testing::text_of_file(testing::source_path("tests/golden/services-1/cache.json")));
 
   server.kill();
   const auto reader = Discovery::open(client, options).or_throw();
@@ -46,7 +43,6 @@ TEST(GoldenRecords, AreReadAndWrittenUnchanged) {
   EXPECT_EQ(reader.snapshot()->instances.size(), 1U);
   options.prefix = "/other/";  // must not use the file
   EXPECT_FALSE(Discovery::open(client, options).or_throw().wait_ready({.timeout = 10ms}));
-  std::filesystem::remove(cache);
 }
 
 }  // namespace

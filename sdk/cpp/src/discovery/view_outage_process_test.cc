@@ -2,13 +2,12 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <filesystem>
 #include <string>
 
 #include "conclave/conclave.h"
 #include "conclave/testing.h"
-#include "runtime/random.h"
 #include "support/test_auth.h"
+#include "support/test_files.h"
 #include "support/test_log.h"
 #include "support/test_wait.h"
 
@@ -34,7 +33,8 @@ ConfigReloader<int> reloader(const Client& client, ConfigOptions<int> options = 
 
 TEST(ViewOutage, ViewsReportStalenessAndKeepAnInstanceThatExpiredMeanwhile) {
   testing::TestServer server;
-  const std::string cache = ::testing::TempDir() + "conclave-" + internal::random_hex(16);
+  const testing::TemporaryDirectory directory;
+  const std::string cache = directory("cache");
   Client client = server.client();
   const auto session = Session::open(client, {.ttl = 600s}).or_throw();
   (void)client.put(kKey, "10.0.0.1:80", {.lease = session.lease()}).or_throw();
@@ -60,7 +60,6 @@ TEST(ViewOutage, ViewsReportStalenessAndKeepAnInstanceThatExpiredMeanwhile) {
   EXPECT_TRUE(eventually([&] { return unloaded.staleness() == 0ms; }));
   (void)client.close();
   EXPECT_TRUE(all([](auto staleness) { return staleness == kUnknown; }));
-  std::filesystem::remove(cache);
 }
 
 TEST(ViewOutage, AnIdleViewWithOneEndpointBecomesStaleWhenTheServerHangs) {

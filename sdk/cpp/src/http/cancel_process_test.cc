@@ -4,7 +4,6 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <future>
 #include <iterator>
 #include <memory>
@@ -50,8 +49,7 @@ class CancelRequest : public ::testing::TestWithParam<std::string> {
 
   std::shared_ptr<Member> new_member() const {
     if (GetParam() == "http") return internal::system_transport()->member(server_.endpoint(), {});
-    std::ifstream ca(folder_("ca.pem"));
-    const internal::TlsTexts texts{.ca = {std::istreambuf_iterator(ca), {}}};
+    const internal::TlsTexts texts{.ca = testing::text_of_file(folder_("ca.pem"))};
     const auto tls = [texts] { return std::make_shared<const internal::TlsTexts>(texts); };
     return internal::system_transport()->member(server_.endpoint(), {.tls = tls, .server_name = "etcd.test"});
   }

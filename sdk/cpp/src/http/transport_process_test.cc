@@ -8,7 +8,6 @@
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
-#include <filesystem>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -21,6 +20,7 @@
 #include "http/exchange.h"
 #include "runtime/clock.h"
 #include "runtime/platform.h"
+#include "support/test_files.h"
 #include "support/test_proxy.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
@@ -193,31 +193,27 @@ TEST_F(Pool, IsDroppedAfterAnOldStreamHasFailed) {
 
 class TransportTls : public ::testing::Test {
  protected:
-  void SetUp() override { ASSERT_NE(::mkdtemp(directory_.data()), nullptr); }
-  void TearDown() override { std::filesystem::remove_all(directory_); }
-
   // Starts a server whose self-signed certificate has this common name and these subject alternative names.
   TestServer serve(const std::string& common_name, const std::string& names) const {
-    const std::string command = "cd " + directory_ +
+    const std::string command = "cd " + directory_.path() +
                                 " && openssl req -x509 -days 2 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
                                 " -keyout key.pem -out cert.pem -subj /CN=" +
                                 common_name + " -addext subjectAltName=" + names + " 2>log";
     EXPECT_EQ(std::system(command.c_str()), 0);
-    return TestServer(
-        {.scheme = "https",
-         .arguments = {"--cert-file=" + directory_ + "/cert.pem", "--key-file=" + directory_ + "/key.pem"}});
+    return TestServer({.scheme = "https",
+                       .arguments = {"--cert-file=" + directory_("cert.pem"), "--key-file=" + directory_("key.pem")}});
   }
 
   bool connects(const std::string& host, const TestServer& server, const std::string& server_name,
                 std::chrono::seconds timeout) const {
     const Client client = Client::open({.endpoints = {"https://" + host + ":" + std::to_string(server.port())},
-                                        .tls = {.ca_file = directory_ + "/cert.pem", .server_name = server_name}})
+                                        .tls = {.ca_file = directory_("cert.pem"), .server_name = server_name}})
                               .or_throw();
     return client.get("k", {.call = {.timeout = timeout}}).has_value();
   }
 
  private:
-  std::string directory_ = std::filesystem::temp_directory_path() / "conclave-tls-XXXXXX";
+  const testing::TemporaryDirectory directory_;
 };
 
 TEST_F(TransportTls, IgnoresTheCommonNameIfThereIsAnAlternativeName) {

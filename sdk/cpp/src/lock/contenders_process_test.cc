@@ -1,3 +1,4 @@
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <spawn.h>
@@ -21,6 +22,7 @@ namespace conclave::contenders_process_test {
 namespace {
 
 using namespace std::chrono_literals;
+using ::testing::HasSubstr;
 using testing::keys_become;
 
 class Contenders : public ::testing::Test {
@@ -34,11 +36,6 @@ class Contenders : public ::testing::Test {
 };
 using DataKeyBelowLock = Contenders;
 using ReleaseInBackground = Contenders;
-
-::testing::AssertionResult contains(const std::string& text, const std::string& part) {
-  if (text.find(part) != std::string::npos) return ::testing::AssertionSuccess();
-  return ::testing::AssertionFailure() << "[" << text << "] does not contain [" << part << "]";
-}
 
 // One letter per contender: R for a reader, else W; lower case if it waits.
 std::string summary(const std::vector<Contender>& all) {
@@ -176,7 +173,7 @@ TEST_F(Contenders, ASemaphoresTimeoutNamesTheHolderAndNotReentrance) {
   const Semaphore semaphore(waiter.session(), "s", 1);
   const auto held = semaphore.acquire().or_throw();
   const Error late = waiter.time_out([&](const CallOptions& call) { return semaphore.acquire(call); });
-  EXPECT_TRUE(contains(late.message, "timed out waiting for a permit of \"s\": the oldest permit is held by "));
+  EXPECT_THAT(late.message, HasSubstr("timed out waiting for a permit of \"s\": the oldest permit is held by "));
   EXPECT_TRUE(late.message.ends_with("(key \"" + held.key() + "\")")) << late.message;
 }
 
@@ -210,7 +207,7 @@ TEST_F(DataKeyBelowLock, FailsEveryKindOfWait) {
   const auto expect_blocked = [](const auto& result, const std::string& key) {
     ASSERT_FALSE(result);
     EXPECT_EQ(result.error().code, Code::kFailedPrecondition);
-    EXPECT_TRUE(contains(result.error().message, "is blocked by the data key \"" + key + "\""));
+    EXPECT_THAT(result.error().message, HasSubstr("is blocked by the data key \"" + key + "\""));
   };
   (void)client.put("orders/42/state", "new").or_throw();
   (void)put_with_ttl(client, "orders/43/state", "new", 60s).or_throw();

@@ -2,9 +2,7 @@
 
 #include <atomic>
 #include <chrono>
-#include <filesystem>
 #include <future>
-#include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,7 +11,7 @@
 
 #include "conclave/async.h"
 #include "conclave/nonblocking.h"
-#include "lock/claim.h"
+#include "support/test_files.h"
 #include "support/test_server.h"
 #include "support/test_timeout.h"
 #include "support/test_wait.h"
@@ -32,21 +30,17 @@ class LockAsync : public ::testing::Test {
   const Session two = Session::open(client, {.ttl = 60s}).or_throw();
 };
 
-std::ptrdiff_t thread_count() {
-  return std::distance(std::filesystem::directory_iterator("/proc/self/task"), std::filesystem::directory_iterator());
-}
-
 TEST_F(LockAsync, WaitsForManyLocksWithoutThreads) {
   constexpr int kLocks = 100;
   std::vector<Lock> held;
   held.reserve(kLocks);
   for (int i = 0; i < kLocks; ++i) held.push_back(Mutex(one, "l/" + std::to_string(i)).lock().or_throw());
-  const auto threads = thread_count();
+  const auto threads = testing::count_threads();
   std::vector<std::future<Result<Lock>>> waiting;
   waiting.reserve(kLocks);
   for (int i = 0; i < kLocks; ++i) waiting.push_back(lock_async(Mutex(two, "l/" + std::to_string(i))));
   ASSERT_TRUE(keys_become(client, "l/", std::int64_t{2} * kLocks));
-  EXPECT_LT(thread_count(), threads + 10);  // the transport may start a few of its own
+  EXPECT_LT(testing::count_threads(), threads + 10);  // the transport may start a few of its own
   for (const auto& future : waiting) EXPECT_EQ(future.wait_for(0s), std::future_status::timeout);
   held.clear();
   for (auto& future : waiting) EXPECT_TRUE(future.get().or_throw().held());
@@ -124,19 +118,6 @@ TEST_F(LockAsync, LeavesNoKeyWhenCancelledTimedOutOrDiscarded) {
   ASSERT_TRUE(keys_become(client, "l/", 2));
   held.unlock().or_throw();
   EXPECT_TRUE(keys_become(client, "l/", 0));
-}
-
-TEST_F(LockAsync, RefusesMoreThanTheLimit) {
-  const Mutex mutex(one, "l");
-  auto held = mutex.lock().or_throw();
-  std::stop_source stop;
-  std::vector<std::future<Result<Lock>>> waiting(internal::kAsyncAcquisitionsMax);
-  for (auto& future : waiting) future = lock_async(mutex, {.stop = stop.get_token()});
-  EXPECT_EQ(lock_async(mutex).get().error().code, Code::kResourceExhausted);
-  stop.request_stop();
-  for (auto& future : waiting) ASSERT_EQ(future.get().error().code, Code::kCancelled);
-  held.unlock().or_throw();
-  EXPECT_TRUE(lock_async(mutex).get());
 }
 
 TEST_F(LockAsync, ContinuesThroughAServerRestart) {

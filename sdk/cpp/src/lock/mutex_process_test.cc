@@ -17,19 +17,11 @@ namespace conclave::mutex_test {
 namespace {
 
 using namespace std::chrono_literals;
+using testing::keys_become;
 using testing::keys_below;
 using testing::TestProxy;
 using testing::TestServer;
 using Clock = std::chrono::steady_clock;
-
-// Waits until so many keys are there: the others have arrived in the queue.
-void await_keys(const Client& client, const std::string& prefix, std::int64_t count) {
-  const auto until = Clock::now() + 10s;
-  while (keys_below(client, prefix) != count) {
-    ASSERT_LT(Clock::now(), until) << "keys below " << prefix << ": " << keys_below(client, prefix);
-    std::this_thread::sleep_for(5ms);
-  }
-}
 
 TEST(Mutex, NeverOverlapsAndItsTokensRise) {
   TestServer server;
@@ -78,7 +70,7 @@ TEST(Mutex, IsGrantedInOrderOfArrival) {
       std::scoped_lock guard(mutex);
       order.push_back(i);
     });  // the destructor unlocks
-    await_keys(client, "l/", i + 2);
+    EXPECT_TRUE(keys_become(client, "l/", i + 2));
   }
   held.unlock().or_throw();
   threads.clear();
@@ -99,7 +91,7 @@ TEST(Mutex, PassesOnWithinTheTtlWhenTheHolderIsCutOffAndTheHolderKnowsFirst) {
     auto lock = Mutex(waiter, "l").lock({.timeout = 30s}).or_throw();
     return std::pair(Clock::now(), lock.token());
   });
-  await_keys(client, "l/", 2);
+  EXPECT_TRUE(keys_become(client, "l/", 2));
   proxy.black_hole(true);
   proxy.kill_connections_silently();
   const auto start = Clock::now();
@@ -162,15 +154,15 @@ TEST(Mutex, LeavesNoKeyBehindWhenAWaitEnds) {
   const Error late = other.time_out([&](const CallOptions& call) { return Mutex(two, "l").lock(call); });
   EXPECT_EQ(late.code, Code::kDeadlineExceeded);
   EXPECT_EQ(late.outcome, Outcome::kNothingHappened);
-  await_keys(client, "l/", 1);
+  EXPECT_TRUE(keys_become(client, "l/", 1));
   std::stop_source stop;
   auto waiting = std::async(std::launch::async, [&] { return Mutex(two, "l").lock({.stop = stop.get_token()}); });
-  await_keys(client, "l/", 2);
+  EXPECT_TRUE(keys_become(client, "l/", 2));
   stop.request_stop();
   const auto stopped = waiting.get();
   ASSERT_FALSE(stopped);
   EXPECT_EQ(stopped.error().code, Code::kCancelled);
-  await_keys(client, "l/", 1);
+  EXPECT_TRUE(keys_become(client, "l/", 1));
   EXPECT_TRUE(held.held());
 }
 
@@ -193,7 +185,7 @@ TEST(Mutex, QueuesTheThreadsOfOneSession) {
     });
   }
   threads.clear();
-  await_keys(client, "l/", 0);
+  EXPECT_TRUE(keys_become(client, "l/", 0));
 }
 
 TEST(Mutex, EndsItsWaitWhenTheSessionIsLost) {
@@ -203,7 +195,7 @@ TEST(Mutex, EndsItsWaitWhenTheSessionIsLost) {
   auto two = Session::open(client).or_throw();
   auto held = Mutex(one, "l").lock().or_throw();
   auto waiting = std::async(std::launch::async, [&] { return Mutex(two, "l").lock(); });
-  await_keys(client, "l/", 2);
+  EXPECT_TRUE(keys_become(client, "l/", 2));
   (void)two.close().or_throw();
   const auto ended = waiting.get();
   ASSERT_FALSE(ended);
@@ -229,7 +221,7 @@ TEST(Mutex, GoesOnWaitingThroughARestartOfTheServer) {
   const auto two = Session::open(client, {.ttl = 20s}).or_throw();
   auto held = Mutex(one, "l").lock().or_throw();
   auto waiting = std::async(std::launch::async, [&] { return Mutex(two, "l").lock({.timeout = 30s}); });
-  await_keys(client, "l/", 2);
+  EXPECT_TRUE(keys_become(client, "l/", 2));
   server.kill();
   server.start();
   held.unlock({.timeout = 10s}).or_throw();

@@ -6,13 +6,12 @@
 
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 
 #include "conclave/config.h"
 #include "conclave/config_releases.h"
 #include "conclave/yaml.h"
 #include "runtime/guarded.h"
-#include "runtime/random.h"
+#include "support/test_files.h"
 #include "support/test_secrets.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
@@ -20,6 +19,8 @@
 namespace conclave::layers_process_test {
 
 using namespace std::chrono_literals;
+using testing::soon;
+using testing::text_of_file;
 
 inline constexpr const char* kSecret = "marked-s3cret-91c4";
 
@@ -30,17 +31,6 @@ struct Settings {
   bool operator==(const Settings&) const = default;
 };
 using Reloader = ConfigReloader<Settings>;
-
-template <class Condition>
-bool soon(Condition condition) {
-  return testing::eventually(condition, 30s);
-}
-
-inline std::string text_of_file(const std::string& path) {
-  std::ostringstream text;
-  text << std::ifstream(path).rdbuf();
-  return text.str();
-}
 
 // Lines from any thread.
 class Transcript {
@@ -66,9 +56,6 @@ class Transcript {
 
 class LayersTest : public ::testing::Test {
  protected:
-  LayersTest() { std::filesystem::create_directory(directory); }
-  ~LayersTest() override { std::filesystem::remove_all(directory); }
-
   ConfigOptions<Settings> options(const std::string& prefix = "orders/", int shared_max = 99) {
     const auto fields = Fields<Settings>{}
                             .optional("pool.shared", &Settings::shared, between(0, shared_max))
@@ -91,8 +78,8 @@ class LayersTest : public ::testing::Test {
 
   Transcript log;
   Transcript rejections;
-  const std::string directory = ::testing::TempDir() + "conclave-layers-" + internal::random_hex(16);
-  const std::string cache = directory + "/cache";
+  const testing::TemporaryDirectory directory;
+  const std::string cache = directory("cache");
 };
 
 class ConfigLayers : public LayersTest {

@@ -78,7 +78,7 @@ TEST_F(ConfigSecrets, ASecretWithoutAnIdentityIsRejected) {
 TEST_F(ConfigSecrets, AWrongKeyIsARejectionUntilTheIdentityFileHasTheRightOne) {
   put("orders/app.yaml", "password: old");
   auto config = options();
-  config.identity_file = directory + "/key";
+  config.identity_file = directory("key");
   EXPECT_THAT(open(config, server.options()).error().message, HasSubstr("identity_file: "));
   std::ofstream(config.identity_file) << kOtherIdentity;
   const Reloader reloader = start(config);

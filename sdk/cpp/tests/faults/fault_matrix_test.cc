@@ -15,6 +15,7 @@
 #include <thread>
 
 #include "support/test_cluster.h"
+#include "support/test_files.h"
 #include "support/test_paths.h"
 
 namespace conclave::matrix {
@@ -199,8 +200,7 @@ TEST(FaultMatrix, IsWhatTheSdkDoes) {
 TEST(FaultMatrix, IsOnThePage) {
   if (const char* write = std::getenv("CONCLAVE_WRITE_DOCS"); write != nullptr && *write == '1')
     std::ofstream(conclave::testing::source_path("docs/use/sdk/faults.md")) << page();
-  std::ifstream file(conclave::testing::source_path("docs/use/sdk/faults.md"));
-  const std::string written{std::istreambuf_iterator<char>(file), {}};
+  const std::string written = conclave::testing::text_of_file(conclave::testing::source_path("docs/use/sdk/faults.md"));
   EXPECT_EQ(written, page()) << "to regenerate the page, run this test with CONCLAVE_WRITE_DOCS=1";
 }
 

@@ -8,7 +8,6 @@
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
-#include <filesystem>
 #include <functional>
 #include <iostream>
 #include <iterator>
@@ -20,6 +19,7 @@
 
 #include "conclave/conclave.h"
 #include "support/test_cluster.h"
+#include "support/test_files.h"
 
 namespace conclave {
 namespace {
@@ -33,13 +33,9 @@ constexpr auto kSlowest = 10s;            // of one creation and destruction, on
 constexpr std::size_t kGrowthBytes = 16;  // for each object made; a leak costs more
 constexpr std::size_t kGrowthAlways = 3 << 20;
 
-std::size_t entries(const char* folder) {
-  return static_cast<std::size_t>(std::distance(std::filesystem::directory_iterator(folder), {}));
-}
-
 struct Use {
-  std::size_t threads = entries("/proc/self/task");
-  std::size_t descriptors = entries("/proc/self/fd");
+  std::size_t threads = testing::count_threads();
+  std::size_t descriptors = testing::count_entries("/proc/self/fd");
   std::size_t heap = [] {
     malloc_trim(0);
     return mallinfo2().uordblks;

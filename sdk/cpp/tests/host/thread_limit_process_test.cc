@@ -6,8 +6,6 @@
 #include <signal.h>
 
 #include <cerrno>
-#include <filesystem>
-#include <iterator>
 #include <string>
 #include <system_error>
 
@@ -15,6 +13,7 @@
 #include "conclave/nonblocking.h"
 #include "conclave/testing.h"
 #include "runtime/wait_for_stop.h"
+#include "support/test_files.h"
 #include "support/test_server.h"
 #include "support/test_wait.h"
 
@@ -66,19 +65,15 @@ auto with_fewest_threads(Open open) {
   throw std::runtime_error("it did not open");
 }
 
-std::ptrdiff_t running_threads() {
-  return std::distance(std::filesystem::directory_iterator("/proc/self/task"), std::filesystem::directory_iterator());
-}
-
 TEST(ThreadLimit, ClientOpenFailsAndLeavesNoThread) {
   const testing::TestServer server;
   const Client first = with_fewest_threads([&] { return Client::open(server.options()); });
   EXPECT_TRUE(first.put("k", "v"));
-  const auto before = running_threads();
+  const auto before = testing::count_threads();
   ClientOptions options = server.options();
   options.callback_threads = 4;
   EXPECT_TRUE(with_fewest_threads([&] { return Client::open(options); }).put("k", "v"));
-  EXPECT_TRUE(eventually([&] { return running_threads() <= before; }));
+  EXPECT_TRUE(eventually([&] { return testing::count_threads() <= before; }));
   EXPECT_TRUE(with_fewest_threads([] { return Client::open({.endpoints = {"https://127.0.0.1:1"}}); }).close());
 }
 

@@ -7,27 +7,21 @@
 #include <stdexcept>
 #include <string>
 
+#include "support/test_files.h"
+
 namespace conclave::testing {
 
 // Starts with the CA `ca`, which signs `server` (for etcd.test only) and `client`, and the unrelated `other-ca`. Each
 // has a .pem and a .key file.
-class Folder {
+class Folder : public TemporaryDirectory {
  public:
   Folder() {
-    if (::mkdtemp(path_.data()) == nullptr) throw std::runtime_error("cannot create " + path_);
     for (const std::string ca : {"ca", "other-ca"})
       openssl("req -x509 -days 2 -subj /CN=" + ca + new_key(ca) + " -out " + ca + ".pem");
     issue("server", "/O=server", "ca");
     issue("client", "/O=client", "ca");
   }
-  ~Folder() {
-    std::error_code ignored;
-    std::filesystem::remove_all(path_, ignored);
-  }
-  Folder(const Folder&) = delete;
-  Folder& operator=(const Folder&) = delete;
 
-  std::string operator()(const std::string& file) const { return path_ + "/" + file; }
   void write(const std::string& file, const std::string& text) const { std::ofstream((*this)(file)) << text; }
   void copy(const std::string& from, const std::string& to) const {
     std::filesystem::copy_file((*this)(from), (*this)(to), std::filesystem::copy_options::overwrite_existing);
@@ -46,11 +40,9 @@ class Folder {
     return " -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout " + name + ".key";
   }
   void openssl(const std::string& arguments) const {
-    const std::string command = "cd " + path_ + " && openssl " + arguments + " 2>>log";
+    const std::string command = "cd " + path() + " && openssl " + arguments + " 2>>log";
     if (std::system(command.c_str()) != 0) throw std::runtime_error("failed: " + command);
   }
-
-  std::string path_ = "/tmp/conclave-sdk-test-XXXXXX";
 };
 
 }  // namespace conclave::testing

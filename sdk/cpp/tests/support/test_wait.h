@@ -26,6 +26,11 @@ bool eventually(Ready ready, std::chrono::milliseconds limit = std::chrono::seco
   return ready();
 }
 
+template <class Ready>
+bool soon(Ready ready) {
+  return eventually(ready, std::chrono::seconds(30));
+}
+
 // The states that on_state reported, in order.
 template <class State, int WaitSeconds>
 class StateLog {
