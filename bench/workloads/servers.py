@@ -3,7 +3,7 @@ import re
 import shlex
 import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from http.client import HTTPException
 from pathlib import Path
 from subprocess import TimeoutExpired
@@ -39,9 +39,7 @@ class Member(Server):
         return f"{self.scheme}://127.0.0.1:{self.port}"
 
     def metrics(self) -> str:
-        with closing(self.connect()) as connection:
-            connection.request("GET", "/metrics")
-            return connection.getresponse().read().decode()
+        return self.get("/metrics")[1]
 
     def successes(self, method: str) -> int:
         """Returns how many calls of a gRPC method, such as "Put", have ended with status OK."""

@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from ctl_harness import SERVER, Ctl
+from encryption.age_keys import AgeKey
 from server import Server
 
 
@@ -54,9 +55,8 @@ class BackupCase(unittest.TestCase):
 
     def new_key(self) -> tuple[str, Path]:
         """Returns the public key and the private key's file."""
-        path = self.scratch / f"{os.urandom(6).hex()}.key"
-        subprocess.run(["age-keygen", "-o", path], check=True, capture_output=True)
-        return subprocess.check_output(["age-keygen", "-y", path], text=True).strip(), path
+        key = AgeKey(self.scratch / f"{os.urandom(6).hex()}.key")
+        return key.recipient, key.path
 
 
 def flipped(content: bytes, offset: int) -> bytes:

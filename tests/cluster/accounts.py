@@ -1,7 +1,7 @@
-"""Creates users and roles on a test server."""
+"""Makes calls that must succeed on a test server, and creates users and roles."""
 from typing import Any
 
-from server import Server, b64
+from server import Server, b64, unb64
 
 Json = dict[str, Any]
 FAST_HASHES = ["--bcrypt-cost", "4"]
@@ -23,6 +23,12 @@ def call(server: Server, path: str, /, **request: Any) -> Json:
     status, response = server.post(f"/v3/{path}", request, timeout=30)
     assert status == 200, f"{path}: {response}"
     return response
+
+
+def values_below(server: Server, start: str) -> dict[str, str]:
+    """The keys with this prefix and their values, in key order."""
+    found = call(server, "kv/range", **prefix(start)).get("kvs", [])
+    return {unb64(kv["key"]): unb64(kv.get("value", "")) for kv in found}
 
 
 def add_user(server: Server, name: str, **permissions: Json) -> None:

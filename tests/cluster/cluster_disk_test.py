@@ -9,7 +9,7 @@ along; the member says what is wrong; once there is space it has what the others
 import glob, http.client, os, random, resource, subprocess, sys, time
 
 from cluster import ELECTION, Cluster, eventually, spread
-from disk_test import MOUNTED, file_size_limit, get, way_to_mount
+from disk_test import MOUNTED, file_size_limit, way_to_mount
 from leases import Keeper
 from load import Load
 from pulse import Pulse
@@ -92,7 +92,7 @@ class FileSizeLimit:
 def is_told(member):
     assert member.alive(), f"{member.name} stopped:\n{member.log()[-2000:]}"
     try:
-        code, body = get(member, "/health", timeout=2)
+        code, body = member.get("/health", timeout=2)
     except (OSError, http.client.HTTPException):  # one that starts on a full disk answers after some seconds
         return False
     return code == 503 and "the disk is full" in body
@@ -155,7 +155,7 @@ class Round:
             pause = pulse.pause()
             full.read("pulse/0", serializable=True)
             self.disks[full].free()
-            eventually(lambda: get(full, "/health")[0] == 200, 10, f"{full.name} is well once there is space")
+            eventually(lambda: full.get("/health")[0] == 200, 10, f"{full.name} is well once there is space")
         applied = int(self.cluster.leader().status()["raftAppliedIndex"])
         eventually(lambda: int(full.status()["raftAppliedIndex"]) >= applied, 15, f"{full.name} has what it missed")
         self.cluster.same_hash()

@@ -16,16 +16,6 @@ WRITES_AGAIN = 5 * ELECTION  # split votes and a busy machine included; the medi
 ALONE = 4 * ELECTION  # until who hears of no majority says so
 
 
-def get(member, path, timeout=2):
-    connection = member.connect(timeout)
-    try:
-        connection.request("GET", path)
-        response = connection.getresponse()
-        return response.status, response.read().decode()
-    finally:
-        connection.close()
-
-
 class Round:
     def __init__(self, cluster, load, choose, number):
         self.cluster, self.load, self.choose, self.number = cluster, load, choose, number
@@ -59,11 +49,11 @@ class Round:
     def is_alone(self, member):
         """It says that there is no leader."""
         def says():
-            code, body = get(member, "/health")
+            code, body = member.get("/health", timeout=2)
             return code == 503 and "RAFT NO LEADER" in body and member.status().get("leader", "0") == "0"
         eventually(says, ALONE, f"{member.name}, cut off, says that it has no leader")
-        assert get(member, "/readyz", timeout=15)[0] == 503, "ready without a leader"
-        assert get(member, "/livez")[0] == 200, "a member without a leader is alive"
+        assert member.get("/readyz", timeout=15)[0] == 503, "ready without a leader"
+        assert member.get("/livez", timeout=2)[0] == 200, "a member without a leader is alive"
 
     def heal(self, members, text):
         self.cluster.heal(broken=self.choose.random() < 0.5)

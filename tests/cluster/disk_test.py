@@ -74,16 +74,6 @@ class FileSizeLimit:
         shutil.rmtree(self.folder)
 
 
-def get(server, path, timeout=5):
-    connection = server.connect(timeout)
-    try:
-        connection.request("GET", path)
-        response = connection.getresponse()
-        return response.status, response.read().decode()
-    finally:
-        connection.close()
-
-
 def put(server, key, value, timeout=15):
     return server.post("/v3/kv/put", {"key": b64(key), "value": b64(value)}, timeout=timeout)
 
@@ -96,7 +86,7 @@ def value_of(server, key):
 
 def is_told(server):
     for path in ("/health", "/readyz"):
-        status, body = get(server, path)
+        status, body = server.get(path)
         assert status == 503 and "the disk is full" in body, f"{path}: {status} {body}"
 
 
@@ -117,7 +107,7 @@ def full_disk_is_told_and_waited_for(program, make_space):
 
         for i in range(100):
             assert write(f"before/{i}")[0] == 200
-        assert get(server, "/health")[0] == 200
+        assert server.get("/health")[0] == 200
         space.fill(server)
         for i in range(100_000):  # what has room already is used up first
             status, answer = write(f"full/{i}")
@@ -130,7 +120,7 @@ def full_disk_is_told_and_waited_for(program, make_space):
         is_told(server)
         assert value_of(server, "before/7") == "v" * 2000, "reads are served"
         space.free(server)
-        eventually(lambda: get(server, "/health")[0] == 200, 5, "healthy after there is space again")
+        eventually(lambda: server.get("/health")[0] == 200, 5, "healthy after there is space again")
         assert write("after")[0] == 200
         assert value_of(server, "rejected") is None
 
@@ -144,14 +134,14 @@ def full_disk_is_told_and_waited_for(program, make_space):
         server.kill()
         begin = time.monotonic()
         space.start_full(server)
-        eventually(lambda: get(server, "/health", timeout=1), READY_PATIENCE + 3, "an answer of a start on a full disk")
+        eventually(lambda: server.get("/health", timeout=1), READY_PATIENCE + 3, "an answer of a start on a full disk")
         took = time.monotonic() - begin
         assert server.process.poll() is None, server.log()[-2000:]
         is_told(server)
         status, answer = server.post("/v3/kv/range", {"key": b64("after"), "serializable": True})
         assert status == 200 and "kvs" in answer, (status, answer)
         space.free(server)
-        eventually(lambda: get(server, "/health")[0] == 200, 5, "healthy after there is space again")
+        eventually(lambda: server.get("/health")[0] == 200, 5, "healthy after there is space again")
         assert write("after the start")[0] == 200
         code = server.kill(signal.SIGTERM)
         assert code == 0, f"exit code {code}"

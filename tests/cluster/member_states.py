@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from accounts import call
 from cluster import Cluster, Member, eventually
-from disk_test import get
 from server import Server, b64, suspend
 
 QUOTA_FLAGS = ["--quota-backend-bytes", "1000000"]
@@ -17,14 +17,13 @@ PAGE, WAL_HEADER, FRAME_HEADER = 4096, 32, 24
 
 def metric(server: Server, name: str) -> Any:
     """The value of one series, named with its labels; None if it is absent."""
-    lines = get(server, "/metrics")[1].splitlines()
+    lines = server.get("/metrics")[1].splitlines()
     return next((float(line.split()[-1]) for line in lines if line.startswith(name + " ")), None)
 
 
 def alarms(server: Server) -> list[tuple[str, str]]:
     """The active alarms as (member ID, type) pairs."""
-    code, response = server.post("/v3/maintenance/alarm", {"action": "GET"}, timeout=15)
-    assert code == 200, response
+    response = call(server, "maintenance/alarm", action="GET")
     return [(alarm.get("memberID", "0"), alarm["alarm"]) for alarm in response.get("alarms", [])]
 
 
@@ -43,9 +42,7 @@ def free_quota(server: Server) -> None:
     The member needs --auto-compaction-before-quota=false, or it may compact first.
     """
     _, deleted = server.post("/v3/kv/deleterange", {"key": b64("fill/"), "range_end": b64("fill0")}, timeout=15)
-    request = {"revision": deleted["header"]["revision"], "physical": True}
-    code, response = server.post("/v3/kv/compaction", request, timeout=15)
-    assert code == 200, response
+    call(server, "kv/compaction", revision=deleted["header"]["revision"], physical=True)
     eventually(lambda: not alarms(server), 30, "NOSPACE clears")
 
 

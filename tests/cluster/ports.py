@@ -19,3 +19,11 @@ def reserve_port() -> int:
     reservation.bind(("", 0))
     _reservations.append(reservation)
     return reservation.getsockname()[1]
+
+
+def has_ipv6() -> bool:
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+        return True
+    except OSError:
+        return False

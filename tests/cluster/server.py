@@ -86,9 +86,7 @@ class Server:
             self.await_log("ready to serve client requests")
 
     def is_healthy(self):
-        with contextlib.closing(self.connect()) as connection:
-            connection.request("GET", "/health")
-            return connection.getresponse().status == 200
+        return self.get("/health")[0] == 200
 
     def kill(self, sig=signal.SIGKILL):
         """Sends the signal, waits for the end, gives the exit code."""
@@ -117,6 +115,13 @@ class Server:
         if self.tls:
             return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=timeout, context=self.tls)
         return http.client.HTTPConnection("127.0.0.1", self.port, timeout=timeout)
+
+    def get(self, path, timeout=5):
+        """Returns the status and the text of the response."""
+        with contextlib.closing(self.connect(timeout)) as connection:
+            connection.request("GET", path)
+            response = connection.getresponse()
+            return response.status, response.read().decode()
 
     def post(self, path, body, timeout=5, connection=None):
         own = connection is None

@@ -1,5 +1,4 @@
 """The console's HTTP routes and their protection, against real members."""
-import base64
 import json
 import random
 import re
@@ -12,10 +11,7 @@ from accounts import FAST_HASHES, add_user, call, enable_auth, password, prefix
 from cluster import Cluster
 from console_client import Console
 from ctl_harness import SERVER, TIMEOUT, ClusterTest, Ctl, etcd_program, read_until
-
-
-def encoded(value):
-    return base64.b64encode(value).decode()
+from server import b64
 
 
 class Routes(ClusterTest):
@@ -26,7 +22,7 @@ class Routes(ClusterTest):
 
     def put_all(self, keys):
         for first in range(0, len(keys), 100):
-            call(self.members[0], "kv/txn", success=[{"request_put": {"key": encoded(key)}} for key in keys[first:first + 100]])
+            call(self.members[0], "kv/txn", success=[{"request_put": {"key": b64(key)}} for key in keys[first:first + 100]])
 
     def test_listing_equals_a_model(self):
         chance = random.Random(19)
@@ -52,13 +48,13 @@ class Routes(ClusterTest):
         lease = self.ctl("lease", "grant", 600).split()[1]
         self.ctl("put", "edited", "one", "--lease", lease)
         first = self.console.get("key", key="edited")["current"]["mod_revision"]
-        second = self.console.post("key/put", key="edited", value=encoded(b"\x00\xff"), mod_revision=first)["revision"]
+        second = self.console.post("key/put", key="edited", value=b64(b"\x00\xff"), mod_revision=first)["revision"]
         for stale in (first, 0):
             self.console.post("key/put", status=409, key="edited", value="", mod_revision=stale)
         self.console.post("key/delete", status=409, key="edited", mod_revision=first)
         history = self.console.get("key/history", key="edited")
         self.assertEqual([(one["value"], one["lease"]) for one in history["versions"]],
-                         [(encoded(b"\x00\xff"), lease), (encoded(b"one"), lease)])
+                         [(b64(b"\x00\xff"), lease), (b64(b"one"), lease)])
         self.assertEqual(history["end"], "created")
         self.ctl("compaction", second)
         history = self.console.get("key/history", key="edited")
@@ -112,7 +108,7 @@ class Routes(ClusterTest):
         self.put_all([b"used/\xff/b"])
         [row] = self.console.post("usage", prefix="used/")["rows"]
         self.assertEqual((row["prefix"], row["keys"], row["live_bytes"], row.get("history_bytes")),
-                         (encoded(b"used/\xff/"), 2, 18, 8 if self.on_conclave else None))
+                         (b64(b"used/\xff/"), 2, 18, 8 if self.on_conclave else None))
         self.assertEqual(len(self.console.post("usage", prefix="used/", depth=2)["rows"]), 2)
         self.assertEqual(self.console.post("usage", prefix="used/%FF/a")["total"]["keys"], 1)
         self.console.post("usage", status=400, prefix="", depth=0)

@@ -1,10 +1,9 @@
 """Runs the config commands on a prefix and a directory that belong to one test."""
-import base64
 import tempfile
 from pathlib import Path
 from typing import Any
 
-from ctl_harness import ClusterTest
+from ctl_harness import ClusterTest, stored
 
 
 class PrefixTest(ClusterTest):
@@ -35,8 +34,4 @@ class PrefixTest(ClusterTest):
         return self.ctl.json("config", "status", self.prefix)
 
     def live(self) -> dict[str, str]:
-        def text(encoded: str) -> str:
-            return base64.b64decode(encoded).decode(errors="surrogateescape")
-
-        return {text(kv["key"]).removeprefix(self.prefix): text(kv.get("value", ""))
-                for kv in self.ctl.json("get", "--prefix", self.prefix).get("kvs", [])}
+        return {key.removeprefix(self.prefix): value for key, value in stored(self.ctl, self.prefix).items()}

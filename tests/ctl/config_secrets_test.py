@@ -5,6 +5,7 @@ import subprocess
 import unittest
 
 from config_harness import PrefixTest
+from encryption.age_keys import AgeKey
 
 SECRET = "marked-s3cret-7f2a"
 
@@ -16,9 +17,8 @@ class Secrets(PrefixTest):
         self.encrypt = ("--encrypt-to", self.public)
 
     def new_key(self, name):
-        path = self.directory / name
-        subprocess.run(["age-keygen", "-o", path], check=True, capture_output=True)
-        return subprocess.check_output(["age-keygen", "-y", path], text=True).strip(), path
+        key = AgeKey(self.directory / name)
+        return key.recipient, key.path
 
     def opened(self, name, identity=None):
         stored = self.config("get", name).encode(errors="surrogateescape")

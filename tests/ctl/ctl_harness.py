@@ -1,4 +1,5 @@
 """Runs conclavectl against real members. CMakeLists.txt sets TEST_SERVER, TEST_CTL and PYTHONPATH."""
+import base64
 import json
 import os
 import select
@@ -72,6 +73,14 @@ class Ctl:
                                                      start_new_session=True, **(pipes | popen)))
         test.addCleanup(process.kill)
         return process
+
+
+def stored(ctl: Ctl, prefix: str = "") -> dict[str, str]:
+    """The keys with this prefix and their values."""
+    def text(encoded: str) -> str:
+        return base64.b64decode(encoded).decode(errors="surrogateescape")
+
+    return {text(kv["key"]): text(kv.get("value", "")) for kv in ctl.json("get", "--prefix", "--", prefix).get("kvs", [])}
 
 
 class ClusterTest(unittest.TestCase):

@@ -15,14 +15,7 @@ from typing import Any
 from certificates import Authority, openssl
 from cluster import eventually
 from ctl_harness import TIMEOUT, ClusterTest, read_until
-
-
-def has_ipv6() -> bool:
-    try:
-        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
-        return True
-    except OSError:
-        return False
+from ports import has_ipv6
 
 
 def remove_ipv6() -> None:

@@ -1,5 +1,4 @@
 """undelete, and what del prints on a terminal. The first test runs the commands of the manual."""
-import base64
 import json
 import os
 import re
@@ -11,7 +10,7 @@ import unittest
 from pathlib import Path
 
 from cluster import Cluster
-from ctl_harness import CTL, SERVER, TIMEOUT, ClusterTest, Ctl, etcd_program
+from ctl_harness import CTL, SERVER, TIMEOUT, ClusterTest, Ctl, etcd_program, stored
 from terminal import Terminal
 
 MANUAL = Path(__file__).resolve().parents[2] / "docs/operate/maintenance.md"
@@ -25,13 +24,6 @@ def fill(ctl, pairs):
 
 def numbered(prefix, count, value="v"):
     return {f"{prefix}{i:05}": f"{value}{i}" for i in range(count)}
-
-
-def stored(ctl, prefix=""):
-    def text(encoded):
-        return base64.b64decode(encoded).decode(errors="surrogateescape")
-
-    return {text(kv["key"]): text(kv.get("value", "")) for kv in ctl.json("get", "--prefix", "--", prefix).get("kvs", [])}
 
 
 def delete(ctl, *arguments):

@@ -8,8 +8,8 @@ import unittest
 from ctl_harness import SERVER, Ctl
 from gateway_case import ids, until
 from gateway_harness import Gateway
-from listen_cases import has_ipv6
 from namespaces import CONTROLLER, Network, isolate, run
+from ports import has_ipv6
 
 REGISTER = "/v1/agent/service/register"
 OWN_IPV6, REMOTE_IPV6 = "2001:db8::fe", "2001:db8::1"

@@ -5,8 +5,9 @@ Each folder of SAMPLES has a function of its name here; their programs lie besid
 import os, re, signal, subprocess, sys, tempfile, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
+from accounts import values_below
 from cluster import eventually
-from server import Server, b64, unb64
+from server import Server, b64
 
 LIMIT = 60  # seconds for anything to come true on a busy machine
 
@@ -76,11 +77,6 @@ class World:
         assert status == 200, answer
         return answer
 
-    def below(self, prefix):
-        end = prefix[:-1] + chr(ord(prefix[-1]) + 1)
-        found = self.call("range", {"key": b64(prefix), "range_end": b64(end)}).get("kvs", [])
-        return {unb64(kv["key"]): unb64(kv.get("value", "")) for kv in found}
-
 
 def service_registry(world):
     with Programs(world, ["service_registry", "watch", "payments"]) as watcher:
@@ -115,9 +111,9 @@ def config_publish(world):
     refused = world.run("config_publish", world.file("bad", "workers=80\n"), schema, code=1)
     assert "workers: 80 is more than 64" in refused, refused
     assert "release 2: 3 changes" in world.run("config_publish", world.file("second", "workers=8\nbanks=north\n"), schema)
-    assert world.below("config/orders/") == {"config/orders/workers": "8", "config/orders/banks": "north"}
+    assert values_below(world.server, "config/orders/") == {"config/orders/workers": "8", "config/orders/banks": "north"}
     world.run("config_publish", "--rollback", "1")
-    assert world.below("config/orders/")["config/orders/old"] == "1"
+    assert values_below(world.server, "config/orders/")["config/orders/old"] == "1"
 
 
 def config_reload(world):
@@ -128,7 +124,7 @@ def config_reload(world):
         program.says(r"^changed: 8 workers, .* 1 banks")
         world.run("config_publish", world.file("settings", "workers=8\nbanks=\n"), code=1)
         program.says(r"^not usable: config/orders/")
-        assert world.below("config/orders/")["config/orders/banks"] == "north"
+        assert values_below(world.server, "config/orders/")["config/orders/banks"] == "north"
         program.stop()
 
 
@@ -193,13 +189,13 @@ def stock_transfer(world):
     with Programs(world, *[["stock_transfer", 2, "north", "south"]] * 5) as movers:
         movers.ended()
     assert "north has 0 only" in world.run("stock_transfer", 1, "north", "south", code=1)
-    assert world.below("stock/") == {"stock/north": "0", "stock/south": "10"}
+    assert values_below(world.server, "stock/") == {"stock/north": "0", "stock/south": "10"}
 
 
 def bulk_load(world):
     lines = {f"names/{i}": f"value {i}" for i in range(1500)}
     said = world.run("bulk_load", text="".join(f"{key} {value}\n" for key, value in lines.items()))
-    assert said == "1500 keys stored, 0 failed\n" and world.below("names/") == lines, said
+    assert said == "1500 keys stored, 0 failed\n" and values_below(world.server, "names/") == lines, said
 
 
 def c_lock(world):
@@ -209,16 +205,16 @@ def c_lock(world):
 
 def c_register(world):
     with Programs(world, ["c_register", "printers", "10.0.0.8", 631]) as instance:
-        until(lambda: '"10.0.0.8"' in "".join(world.below("/services/printers/").values()), instance.text)
+        until(lambda: '"10.0.0.8"' in "".join(values_below(world.server, "/services/printers/").values()), instance.text)
         instance.stop()
-    assert not world.below("/services/printers/")
+    assert not values_below(world.server, "/services/printers/")
 
 
 def cxx17_program(world):
     world.call("put", {"key": b64("config/billing/batch"), "value": b64("7")})
     with Programs(world, *[["cxx17_program"]] * 3) as programs:
         assert sorted(map(int, re.findall(r"counted (\d+) orders", programs.ended()))) == [7, 14, 21], programs.text()
-    assert not world.below("/services/billing/")
+    assert not values_below(world.server, "/services/billing/")
 
 
 def main(program, samples, *names):

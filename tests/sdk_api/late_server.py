@@ -8,8 +8,9 @@ and exit with 1; it is started again, as a service manager would.
 import os, signal, subprocess, sys, threading, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
+from accounts import values_below
 from cluster import eventually
-from server import Server, b64, unb64
+from server import Server, b64
 
 LIMIT = 60  # seconds for anything to come true on a busy machine
 
@@ -51,11 +52,6 @@ def main(server_program, folder, delay):
         def put(key, value):
             assert server.post("/v3/kv/put", {"key": b64(key), "value": b64(value)})[0] == 200, key
 
-        def below(prefix):
-            end = prefix[:-1] + chr(ord(prefix[-1]) + 1)
-            found = server.post("/v3/kv/range", {"key": b64(prefix), "range_end": b64(end)})[1]
-            return {unb64(kv["key"]): unb64(kv.get("value", "")) for kv in found.get("kvs", [])}
-
         put("config/orders/banks", "north, south")
         put("config/orders/workers", "4")
         put("tenants/acme", "2")
@@ -81,16 +77,16 @@ def main(server_program, folder, delay):
                 if program.code is not None:
                     sys.exit("without a server: " + program.fate())
             server.start()
-            until("both registrations", lambda: len(below("/services/orders/")) == 2, everyone)
+            until("both registrations", lambda: len(values_below(server, "/services/orders/")) == 2, everyone)
             until("the payment", ended_well("discover"), everyone)
             assert "http://10.0.0.9:80/charge took order-42" in programs["discover"].text, programs["discover"].fate()
             until("the order", ended_well("lock"), everyone)
-            assert below("orders/42/") == {"orders/42/state": "done"}, below("orders/42/")
+            assert values_below(server, "orders/42/") == {"orders/42/state": "done"}, values_below(server, "orders/42/")
             until("the lock from C", ended_well("c_pay"), everyone)
             until("the leader", said("elect", "leader: 10.0.0.7:8080"), everyone)
             until("its work", said("elect", "leads with "), everyone)
             until("the tenant", said("reconcile", "scaled tenants/acme to 2"), everyone)
-            until("the tenant's update", lambda: below("tenants/") == {"tenants/acme": "2\n"}, everyone)
+            until("the tenant's update", lambda: values_below(server, "tenants/") == {"tenants/acme": "2\n"}, everyone)
 
             workers = 4
 
@@ -108,7 +104,7 @@ def main(server_program, folder, delay):
             until("the end of all", lambda: all(program.code == 0 for program in everyone), everyone)
             assert "server stopped" in programs["register"].text, programs["register"].fate()
             for prefix in ("/services/orders/", "elections/", "locks/"):
-                until("nothing left below " + prefix, lambda: not below(prefix), everyone)
+                until("nothing left below " + prefix, lambda: not values_below(server, prefix), everyone)
         finally:
             for program in everyone:
                 if program.code is None and program.process:

@@ -7,7 +7,6 @@ import socket
 import subprocess
 import tempfile
 import unittest
-from contextlib import closing
 from pathlib import Path
 
 from accounts import call
@@ -66,9 +65,7 @@ class AuditStream(unittest.TestCase):
         server.process.stdout.close()
         call(server, "kv/put", key=b64("a"))
         server.await_log("Broken pipe")
-        with closing(server.connect()) as connection:
-            connection.request("GET", "/metrics")
-            self.assertIn(b"\nconclave_audit_records_lost_total 1\n", connection.getresponse().read())
+        self.assertIn("\nconclave_audit_records_lost_total 1\n", server.get("/metrics")[1])
 
     def test_a_redirected_file_is_not_rotated_and_keeps_its_mode(self):
         path = Path(self.enterContext(tempfile.TemporaryDirectory()), "output")

@@ -31,13 +31,6 @@ def address(server):
     return f"127.0.0.1:{server.port}"
 
 
-def get(member, path):
-    with contextlib.closing(member.connect()) as connection:
-        connection.request("GET", path)
-        response = connection.getresponse()
-        return response.status, response.read().decode()
-
-
 class Service(socketserver.ThreadingTCPServer):
     """Sends each new connection to the first ready member, and closes none."""
     daemon_threads = True
@@ -56,7 +49,7 @@ class Service(socketserver.ThreadingTCPServer):
         for member in self.failures:
             ready = False
             with contextlib.suppress(OSError):
-                ready = get(member, "/readyz")[0] == 200
+                ready = member.get("/readyz")[0] == 200
             self.failures[member] = 0 if ready else self.failures[member] + 1
 
     def finish_request(self, request, client_address):
@@ -114,7 +107,7 @@ def await_steady_success(lines, hung, stalled):
 
 def check_diagnosis(stuck, arguments, login):
     for path, status in (("/health", 503), ("/readyz", 503), ("/livez", 200), ("/metrics", 200)):
-        assert get(stuck, path)[0] == status, path
+        assert stuck.get(path)[0] == status, path
     endpoint = f"--endpoints=http://{address(stuck)}"
     assert "is stalled" in (text := output(arguments.ctl, endpoint, *login, "doctor")), text
     for program in filter(None, (arguments.ctl, arguments.service)):

@@ -153,9 +153,7 @@ class Amplification(unittest.TestCase):
 
     @staticmethod
     def refused_reads(server):
-        with closing(server.connect(60)) as connection:
-            connection.request("GET", "/metrics")
-            lines = connection.getresponse().read().decode().splitlines()
+        lines = server.get("/metrics", timeout=60)[1].splitlines()
         return sum(float(line.split()[-1]) for line in lines if '"ResourceExhausted"' in line and '"Range"' in line)
 
     def test_sorts_and_compares_are_judged_by_what_they_read(self):

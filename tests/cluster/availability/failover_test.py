@@ -5,6 +5,7 @@ The election timeout is longer than any wait here, so every election is one that
 """
 import sys
 
+from accounts import call
 from cluster import Cluster, eventually
 
 NEVER = ["--election-timeout", "50000"]
@@ -32,8 +33,7 @@ def main():
     first.flags = ["--election-timeout", "2000"]  # only for the first election
     leader.flags = last.flags = NEVER
     with cluster:
-        code, answer = first.post("/v3/maintenance/transfer-leadership", {"targetID": leader.member_id}, timeout=20)
-        assert code == 200, answer
+        call(first, "maintenance/transfer-leadership", targetID=leader.member_id)
         leader.put("k", "before", timeout=20)
         term = leader.status(timeout=20)["raftTerm"]
 

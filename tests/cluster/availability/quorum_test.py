@@ -4,6 +4,7 @@ import shutil
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
+from accounts import call
 from cluster import Cluster, eventually
 from server import b64
 
@@ -31,8 +32,7 @@ def added_member_restores_quorum(program):
         eventually(lambda: leader.put("x", "1"), 15, "a put")
         added = cluster.make("", "existing")
         added.initial = cluster.initial()
-        code, answer = leader.post("/v3/cluster/member/add", {"peerURLs": [added.peer_url]}, timeout=15)
-        assert code == 200, answer
+        call(leader, "cluster/member/add", peerURLs=[added.peer_url])
         cluster.forget(leader)
         added.start()
         eventually(lambda: added.put("y", "2"), 15, "a put")
@@ -98,8 +98,7 @@ def forgotten_force_flag_splits_nothing(program):
         assert restart("--force-new-cluster") == 1
         added = cluster.make("", "existing")
         added.initial = cluster.initial()
-        code, response = forced.post("/v3/cluster/member/add", {"peerURLs": [added.peer_url]}, timeout=15)
-        assert code == 200, response
+        call(forced, "cluster/member/add", peerURLs=[added.peer_url])
         added.start()
         eventually(lambda: all("name" in member for member in members()), 15, "the member has joined")
         assert restart("--force-new-cluster") == 2

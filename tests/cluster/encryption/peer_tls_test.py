@@ -78,9 +78,7 @@ def get(port, path, context):
 
 def metrics(member, name):
     """Returns the metric's values by their label text."""
-    with contextlib.closing(member.connect(WAIT)) as connection:
-        connection.request("GET", "/metrics")
-        text = connection.getresponse().read().decode()
+    text = member.get("/metrics", WAIT)[1]
     return {labels: float(value) for labels, value in re.findall(rf"^{name}{{(.*)}} (\S+)$", text, re.MULTILINE)}
 
 

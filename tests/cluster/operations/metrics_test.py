@@ -12,9 +12,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from accounts import enable_auth
+from accounts import call, enable_auth
 from cluster import Cluster, eventually
-from disk_test import get
 from member_states import QUOTA_FLAGS, exhaust_quota, free_quota, metric
 from server import Server, b64
 
@@ -25,7 +24,7 @@ UNARY = 'etcd_server_client_requests_total{type="unary"}'
 
 
 def samples(server, prefix):
-    lines = [line for line in get(server, "/metrics")[1].splitlines() if not line.startswith("#")]
+    lines = [line for line in server.get("/metrics")[1].splitlines() if not line.startswith("#")]
     return {line.rsplit(" ", 1)[0]: float(line.split()[-1]) for line in lines if line.startswith(prefix)}
 
 
@@ -47,11 +46,6 @@ class Case(unittest.TestCase):
     def server(self, *flags):
         return self.enterContext(Server(PROGRAM, flags))
 
-    def call(self, server, path, **request):
-        code, response = server.post(f"/v3/{path}", request, timeout=30)
-        self.assertEqual(code, 200, response)
-        return response
-
     def assert_growth(self, server, action, expected):
         before = samples(server, "")
         action()
@@ -72,13 +66,13 @@ class Metrics(Case):
 
         def requests():
             for _ in range(3):
-                self.call(server, "kv/put", key=b64("k"))
+                call(server, "kv/put", key=b64("k"))
             self.assertEqual(server.post("/v3/kv/put", {"key": b64("k"), "lease": 99})[0], 404)
             for _ in range(2):
-                self.call(server, "kv/range", key=b64("k"))
+                call(server, "kv/range", key=b64("k"))
             self.assertEqual(server.post("/v3/kv/range", {"key": b64("k"), "revision": 99})[0], 400)
-            self.call(server, "maintenance/hash")
-            self.call(server, "maintenance/hashkv")
+            call(server, "maintenance/hash")
+            call(server, "maintenance/hashkv")
             connection = server.connect(timeout=30)
             self.addCleanup(connection.close)
             connection.request("POST", "/v3/maintenance/snapshot", "{}")
@@ -96,7 +90,7 @@ class Metrics(Case):
     def test_wal_writes(self):
         server = self.server()
         before = samples(server, "etcd_disk_wal_")
-        self.call(server, "kv/put", key=b64("k"), value=b64(os.urandom(100_000)))
+        call(server, "kv/put", key=b64("k"), value=b64(os.urandom(100_000)))
         grown = {name.removeprefix("etcd_disk_wal_"): value - before[name]
                  for name, value in samples(server, "etcd_disk_wal_").items()}
         self.assertTrue(100_000 < grown["write_bytes_total"] < 120_000, grown)
@@ -107,9 +101,9 @@ class Metrics(Case):
         server = self.server("--heartbeat-interval", "50", "--election-timeout", "500", "--log-level", "debug")
 
         def leases():
-            self.call(server, "lease/grant", ID=1, TTL=600)
-            self.call(server, "lease/revoke", ID=1)
-            self.call(server, "lease/grant", ID=2, TTL=1)
+            call(server, "lease/grant", ID=1, TTL=600)
+            call(server, "lease/revoke", ID=1)
+            call(server, "lease/grant", ID=2, TTL=1)
             await_line(server, "lease expired")
 
         self.assert_growth(server, leases, {"etcd_debugging_server_lease_expired_total": 1,
@@ -119,11 +113,11 @@ class Metrics(Case):
 
     def test_alarms_health_compaction_and_defragmentation(self):
         server = self.server(*QUOTA_FLAGS, "--auto-compaction-before-quota=false")
-        member = hex_id(self.call(server, "maintenance/status")["header"]["member_id"])
+        member = hex_id(call(server, "maintenance/status")["header"]["member_id"])
         compaction = "etcd_debugging_mvcc_db_compaction_"
 
         def assert_health(successes, failures):
-            self.assert_growth(server, lambda: get(server, "/health"),
+            self.assert_growth(server, lambda: server.get("/health"),
                                {"etcd_server_health_success": successes, "etcd_server_health_failures": failures})
 
         assert_health(1, 0)
@@ -138,7 +132,7 @@ class Metrics(Case):
         self.assertGreaterEqual(metric(server, compaction + "pause_duration_milliseconds_count"), 1)
         self.assertTrue(began <= metric(server, compaction + "last") <= time.time())
         self.assertEqual(samples(server, "etcd_debugging_server_alarms"), {})
-        self.assert_growth(server, lambda: self.call(server, "maintenance/defragment"),
+        self.assert_growth(server, lambda: call(server, "maintenance/defragment"),
                            {"etcd_disk_backend_defrag_duration_seconds_count": 1, "etcd_disk_defrag_inflight": 0})
 
     def test_process_and_disk(self):
@@ -176,7 +170,7 @@ class Metrics(Case):
                       'grpc_server_handling_seconds_count{grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"}']
         for level, expected in (("basic", None), ("extensive", 1)):
             server = self.server("--metrics", level)
-            self.call(server, "kv/put", key=b64("k"))
+            call(server, "kv/put", key=b64("k"))
             self.assertEqual([metric(server, name) for name in histograms], [expected] * 2, level)
 
     def test_membership_changes_and_snapshots(self):
@@ -192,13 +186,13 @@ class Metrics(Case):
         def add_learner():
             new = cluster.make("", "existing")
             new.initial = cluster.initial()
-            return new, self.call(leader, "cluster/member/add", peerURLs=[new.peer_url], isLearner=True)["member"]["ID"]
+            return new, call(leader, "cluster/member/add", peerURLs=[new.peer_url], isLearner=True)["member"]["ID"]
 
         mistake, mistake_id = add_learner()
         assert_known(leader.member_id, mistake_id)
         self.assertEqual(leader.post("/v3/cluster/member/promote", {"ID": mistake_id})[0], 400)
         self.assertEqual(list(samples(leader, "etcd_server_learner_promote_failures").values()), [1])
-        self.call(leader, "cluster/member/remove", ID=mistake_id)
+        call(leader, "cluster/member/remove", ID=mistake_id)
         cluster.forget(mistake)
         assert_known(leader.member_id)
 
@@ -208,9 +202,9 @@ class Metrics(Case):
         self.assertEqual(eventually(lambda: metric(follower, received), 60, "the learner receives a snapshot"), 1)
         self.assertEqual(metric(follower, received.replace("success", "failures")), 0)
         self.assertEqual(metric(leader, "etcd_server_learner_promote_successes"), 0)
-        eventually(lambda: self.call(leader, "cluster/member/promote", ID=follower_id), 60, "the promotion")
+        eventually(lambda: call(leader, "cluster/member/promote", ID=follower_id), 60, "the promotion")
         self.assertEqual(metric(leader, "etcd_server_learner_promote_successes"), 1)
-        self.call(leader, "kv/put", key=b64("after the snapshot"))
+        call(leader, "kv/put", key=b64("after the snapshot"))
         puts = 'etcd_server_apply_duration_seconds_count{op="Put",success="true",version="v3"}'
         self.assertEqual(eventually(lambda: metric(follower, puts), 30, "the follower measures the put"), 1)
 
@@ -297,11 +291,11 @@ class Logs(Case):
         server = self.server(*ALL_REQUESTS_SLOW, "--log-level", "debug")
         key = b'odd\n"\\\x00\x1b[2J\xff\xc3' + "é".encode() * 100  # cut within a character
         put = {"key": b64(key), "value": b64(SECRET)}
-        eventually(lambda: self.call(server, "kv/put", **put)
+        eventually(lambda: call(server, "kv/put", **put)
                    and logged(server, "slow request", method="/etcdserverpb.KV/Put"), 30, "a slow Put")
-        eventually(lambda: self.call(server, "kv/txn", compare=[{**put, "target": "VALUE"}], success=[{"request_put": put}])
+        eventually(lambda: call(server, "kv/txn", compare=[{**put, "target": "VALUE"}], success=[{"request_put": put}])
                    and logged(server, "slow request", method="/etcdserverpb.KV/Txn"), 30, "a slow Txn")
-        self.call(server, "kv/range", key=b64(key))
+        call(server, "kv/range", key=b64(key))
         server.kill(signal.SIGTERM)
         line = logged(server, "slow request", method="/etcdserverpb.KV/Put")[0]
         self.assertTrue(line["key"].startswith('odd\n"\\\x00\x1b[2J'), line)
@@ -313,10 +307,10 @@ class Logs(Case):
         began = time.monotonic()
         server = self.server(*ALL_REQUESTS_SLOW)
         for _ in range(100):
-            self.call(server, "kv/range", key=b64("k"))
+            call(server, "kv/range", key=b64("k"))
 
         def is_accounted_for():
-            self.call(server, "kv/range", key=b64("k"))
+            call(server, "kv/range", key=b64("k"))
             return metric(server, UNARY) == sum(1 + line["lines_dropped"] for line in logged(server, "slow request"))
 
         eventually(is_accounted_for, 30, "every request is logged or counted as dropped")
@@ -325,7 +319,7 @@ class Logs(Case):
     def test_slow_applies(self):
         slow, quick = (self.server("--warning-apply-duration", limit) for limit in ("1ns", "1h"))
         for server in (slow, quick):
-            self.call(server, "kv/put", key=b64("k"), value=b64("x" * 5000))
+            call(server, "kv/put", key=b64("k"), value=b64("x" * 5000))
         line = await_line(slow, "slow apply", slowest_op="Put")
         self.assertTrue(5000 < line["bytes"] < 5500, line)
         self.assertAlmostEqual(line["execute_ms"] + line["commit_ms"], line["took_ms"], delta=0.01)
@@ -341,9 +335,9 @@ class Logs(Case):
         debug.flags += ["--log-level", "debug"]
         self.enterContext(cluster)
         for member in cluster:
-            revision = self.call(member, "kv/put", key=b64("k"))["header"]["revision"]
-            self.call(member, "kv/compaction", revision=revision, physical=True)
-            self.call(member, "lease/keepalive", ID=1)
+            revision = call(member, "kv/put", key=b64("k"))["header"]["revision"]
+            call(member, "kv/compaction", revision=revision, physical=True)
+            call(member, "lease/keepalive", ID=1)
         for message in messages:
             await_line(debug, message, level="debug")
         await_line(debug, "request", method="/etcdserverpb.KV/Put", key="k", result="OK")

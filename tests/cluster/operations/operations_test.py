@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection
 
 from cluster import eventually
-from disk_test import get, put
+from disk_test import put
 from ports import reserve_port
 from server import Server, b64
 
@@ -55,7 +55,7 @@ class Operations(unittest.TestCase):
                     manager.settimeout(5)
                     with server_with(NOTIFY_SOCKET=address) as server:
                         self.assertEqual(manager.recv(100), b"READY=1")
-                        self.assertEqual(get(server, "/readyz")[0], 200)
+                        self.assertEqual(server.get("/readyz")[0], 200)
                         server.kill(signal.SIGTERM)
                         self.assertEqual(manager.recv(100), b"STOPPING=1")
 
@@ -69,7 +69,7 @@ class Operations(unittest.TestCase):
         with server_with("--listen-metrics-urls", f"http://127.0.0.1:{port}") as server:
             expected = {"/v3/kv/range": 404}
             for root in ("/livez", "/readyz"):
-                checks = [line[3:].split()[0] for line in get(server, root + "?verbose")[1].splitlines() if line[0] == "["]
+                checks = [line[3:].split()[0] for line in server.get(root + "?verbose")[1].splitlines() if line[0] == "["]
                 self.assertIn("serializable_read", checks)
                 expected.update({f"{root}/{check}": 200 for check in checks})
             for path, status in expected.items():
@@ -85,7 +85,7 @@ class Operations(unittest.TestCase):
             with self.subTest(path), server_with("--quota-backend-bytes", "2000000") as server:
                 self.assertEqual(put(server, "first", "x" * 1_400_000)[0], 200)
                 self.assertEqual(server.post(path, body)[1].get("message"), NO_SPACE)
-                self.assertIn("NOSPACE", get(server, "/health")[1])
+                self.assertIn("NOSPACE", server.get("/health")[1])
 
     def test_quota_counts_requests_in_flight(self):
         with server_with("--quota-backend-bytes", "2000000") as server, ThreadPoolExecutor(8) as pool:

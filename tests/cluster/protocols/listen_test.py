@@ -6,16 +6,8 @@ import sys
 import unittest
 from contextlib import closing
 
-from ports import reserve_port
+from ports import has_ipv6, reserve_port
 from server import Server, b64
-
-
-def has_ipv6():
-    try:
-        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
-        return True
-    except OSError:
-        return False
 
 
 class Listen(unittest.TestCase):

@@ -18,9 +18,7 @@ def fill(server, megabytes):
 
 
 def reads_started(server):
-    with closing(server.connect()) as connection:
-        connection.request("GET", "/metrics")
-        lines = connection.getresponse().read().decode().splitlines()
+    lines = server.get("/metrics")[1].splitlines()
     return sum(float(line.split()[1]) for line in lines if line.startswith(("etcd_mvcc_range_total", "etcd_mvcc_txn_total")))
 
 

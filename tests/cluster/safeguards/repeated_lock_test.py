@@ -6,6 +6,7 @@ repeated_lock_test.py PROGRAM
 import sys
 
 from cluster import Cluster
+from member_states import metric
 from server import b64
 from services_test import answer, begin, call, keys, lease, wait_for
 
@@ -36,11 +37,7 @@ class Contender:
 
 
 def watchers(member):
-    connection = member.connect()
-    connection.request("GET", "/metrics")
-    lines = connection.getresponse().read().decode().splitlines()
-    connection.close()
-    return next(float(line.split()[1]) for line in lines if line.startswith("etcd_debugging_mvcc_watcher_total "))
+    return metric(member, "etcd_debugging_mvcc_watcher_total")
 
 
 def cancel(connection, member):

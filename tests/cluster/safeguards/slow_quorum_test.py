@@ -23,12 +23,6 @@ def cluster_with_disks():
         yield cluster
 
 
-def route_status(member, path):
-    with contextlib.closing(member.connect()) as connection:
-        connection.request("GET", path)
-        return connection.getresponse().status
-
-
 def term(member):
     return int(member.status()["raftTerm"])
 
@@ -83,11 +77,11 @@ def health():
         for follower in followers:
             follower.disk.hold("syncs")
         write_for(leader, 0.1)
-        eventually(lambda: route_status(leader, "/health") == 503, 20, "/health fails")
+        eventually(lambda: leader.get("/health")[0] == 503, 20, "/health fails")
         # It is the only member that a load balancer can still send keepalives to.
-        assert route_status(leader, "/readyz") == 200
+        assert leader.get("/readyz")[0] == 200
         followers[0].disk.go_on()
-        eventually(lambda: route_status(leader, "/health") == 200, 20, "/health passes again")
+        eventually(lambda: leader.get("/health")[0] == 200, 20, "/health passes again")
         followers[1].disk.go_on()
 
 

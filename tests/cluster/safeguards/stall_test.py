@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from accounts import FAST_HASHES, call, enable_auth, log_in, password, prefix
 from cluster import Cluster, eventually
 from cluster_stuck_test import Disk
+from member_states import metric
 from server import b64
 
 CASE, SERVER, CTL, STUCK_DISK, RELOAD_WORKER = sys.argv[1:]
@@ -55,16 +56,8 @@ def run(command):
     return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
 
 
-def get(member, path):
-    with contextlib.closing(member.connect()) as connection:
-        connection.request("GET", path)
-        response = connection.getresponse()
-        return response.status, response.read().decode()
-
-
 def watcher_count(member):
-    lines = get(member, "/metrics")[1].splitlines()
-    return next(float(line.split()[1]) for line in lines if line.startswith("etcd_debugging_mvcc_watcher_total"))
+    return metric(member, "etcd_debugging_mvcc_watcher_total")
 
 
 def open_watch(member, needs_leader):
@@ -88,10 +81,10 @@ def write(member, count, size, threads=8, seconds=5):
 def expect_stall_reported(member, part):
     eventually(lambda: member.status().get("errors", [""])[0].startswith(STALLED), 5, "the status has the stall")
     for path in ("/health", "/readyz"):
-        status, text = get(member, path)
+        status, text = member.get(path)
         assert status == 503 and STALLED in text, (path, text)
-    assert get(member, "/livez")[0] == 200
-    assert f'conclave_member_stalled{{part="{part}"}} 1' in get(member, "/metrics")[1]
+    assert member.get("/livez")[0] == 200
+    assert f'conclave_member_stalled{{part="{part}"}} 1' in member.get("/metrics")[1]
     member.await_log(STALLED)
 
 
@@ -164,7 +157,7 @@ def follower():
 
         assert STALLED in plain.readline().decode()
         assert 8 < time.monotonic() - began < 30, "a stream that requires no leader outlasts only a short stall"
-        eventually(lambda: get(stuck, "/livez")[0] == 503, 70, "the liveness probe fails")
+        eventually(lambda: stuck.get("/livez")[0] == 503, 70, "the liveness probe fails")
         assert time.monotonic() - began > 55
         assert cluster.leader() is leader and "kvs" not in leader.read("refused")
         stuck.process.terminate()

@@ -15,7 +15,6 @@ from pathlib import Path
 import member_states as states
 from accounts import call
 from cluster import Cluster, eventually
-from disk_test import get
 from member_states import alarms, metric
 from ports import reserve_port
 from server import Server, b64
@@ -66,7 +65,7 @@ class Backups(unittest.TestCase):
         subprocess.run([PROGRAM, "snapshot", "restore", backup, *server.command()[1:]], check=True, capture_output=True)
         server.start()
         self.assertEqual(server.post("/v3/kv/range", {"key": b64("k")})[1]["kvs"][0]["value"], b64("saved"))
-        self.assertNotIn("conclave_backup_", get(server, "/metrics")[1])
+        self.assertNotIn("conclave_backup_", server.get("/metrics")[1])
 
     def test_metrics_survive_a_restart(self):
         server = self.server()
@@ -237,7 +236,7 @@ class Divergence(unittest.TestCase):
             self.assertIn("differs from the majority", json.dumps(member.post("/v3/" + path, body)[1]), path)
         code, refusal = member.post("/v3/kv/txn", {"success": [{"request_range": key}]})
         self.assertEqual((code, refusal["message"]), (503, "etcdserver: not capable"))
-        self.assertEqual([get(member, path)[0] for path in ("/livez", "/readyz", "/health")], [200, 503, 503])
+        self.assertEqual([member.get(path)[0] for path in ("/livez", "/readyz", "/health")], [200, 503, 503])
         self.assertEqual(member.status()["errors"][-1], f"memberID:{member.member_id} alarm:CORRUPT ")
 
     def test_a_member_is_quarantined_and_replaced(self):
@@ -249,7 +248,7 @@ class Divergence(unittest.TestCase):
                 self.assertEqual(alarms(member), [(bad.member_id, "CORRUPT")])
             for member in majority:
                 member.put("k", "v", timeout=15)
-                self.assertEqual([get(member, path)[0] for path in ("/readyz", "/health")], [200, 200])
+                self.assertEqual([member.get(path)[0] for path in ("/readyz", "/health")], [200, 200])
 
             # The Go client spreads calls over its endpoints, so each command may meet the diverged member first.
             endpoints = ",".join(f"127.0.0.1:{member.port}" for member in (bad, majority[0]))
