@@ -48,7 +48,7 @@ option(CONCLAVE_PRODUCTS_ONLY "Build only the server, conclavectl and the SDK" O
 if(CONCLAVE_PRODUCTS_ONLY)
   set(CONCLAVE_TESTS OFF)
 endif()
-option(CONCLAVE_SERVER_ONLY "Build nothing but the server, from api/, base/ and server/ alone" OFF)
+option(CONCLAVE_SERVER_ONLY "Build only the server" OFF)
 option(CONCLAVE_FUZZ "Build the fuzzers (clang only)" OFF)
 set(CONCLAVE_SANITIZE "" CACHE STRING "Sanitizers for everything of ours: 'address,undefined' or 'thread'")
 

@@ -9,11 +9,13 @@
 #include <cstdlib>
 
 #include "base/check.h"
+#include "sdk/cpp/src/http/go_rules.h"
 #include "tls/cipher_suites.h"
-#include "tls/go_rules.h"
 #include "tls/tls_session.h"
 
 namespace http {
+
+namespace go_rules = conclave::internal::go_rules;
 namespace {
 
 void set_modes(SSL_CTX* context) {
@@ -71,7 +73,7 @@ X509_STORE* system_store() {
       X509_STORE_load_path(made, "/etc/ssl/certs");
       ERR_clear_error();  // a system may have either or neither
     }
-    find_issuers_by_signature(*made);
+    go_rules::find_issuers_by_signature(*made);
     return made;
   }();
   return store;
@@ -89,7 +91,7 @@ Result<std::shared_ptr<const Credentials>> Credentials::make(const TlsOptions& o
   if (!made->material_.authorities.empty()) {
     made->store_.reset(X509_STORE_new(), X509_STORE_free);
     CHECK(made->store_ != nullptr, "out of memory");
-    find_issuers_by_signature(*made->store_);
+    go_rules::find_issuers_by_signature(*made->store_);
     for (const Certificate& authority : made->material_.authorities) {
       CHECK(X509_STORE_add_cert(made->store_.get(), authority.get()) == 1, "out of memory");
     }
@@ -157,7 +159,9 @@ std::optional<CertificateRejection> Credentials::build_path(CertificateChain& ch
   X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check.get()), SSL_CTX_get_security_level(context(role)));
   // As in Go, every certificate in the CA file is a trust anchor, self-signed or not.
   X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_PARTIAL_CHAIN | (check_time ? 0 : X509_V_FLAG_NO_CHECK_TIME));
-  if (!verify_like_go(*check, role == TlsRole::kServer ? XKU_SSL_CLIENT : XKU_SSL_SERVER)) {
+  // The common name is not a host name, so name constraints do not apply to it.
+  X509_VERIFY_PARAM_set_hostflags(X509_STORE_CTX_get0_param(check.get()), X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+  if (!go_rules::verify(*check, role == TlsRole::kServer ? XKU_SSL_CLIENT : XKU_SSL_SERVER)) {
     const int code = X509_STORE_CTX_get_error(check.get());
     return CertificateRejection{
         .code = code, .reason = describe(*chain.front()) + " is not trusted: " + X509_verify_cert_error_string(code)};

@@ -14,6 +14,7 @@
 #include <stdexcept>
 #include <string>
 
+#include "http/go_rules.h"
 #include "runtime/exhaustion.h"
 
 namespace conclave::inline v1::internal {
@@ -53,63 +54,7 @@ bool trust_system_authorities(context& context) {
   return complete;
 }
 
-// Verification follows Go's crypto/x509, as in the server (tls/go_rules.cc), so that etcd's certificates work.
-constexpr int kSignatureChecksMax = 100;  // per chain, as in Go
-
-struct Verification {
-  X509_STORE_CTX_verify_cb transport = nullptr;
-  int signatures = 0;
-};
-
-Verification* verification_of(X509_STORE_CTX* check) {
-  return static_cast<Verification*>(X509_STORE_CTX_get_app_data(check));
-}
-
-int is_signed_by(X509_STORE_CTX* check, X509* certificate, X509* issuer) {
-  if (X509_NAME_cmp(X509_get_issuer_name(certificate), X509_get_subject_name(issuer)) != 0) return 0;
-  Verification* const verification = verification_of(check);  // null while OpenSSL completes the local chain
-  if (verification != nullptr && ++verification->signatures > kSignatureChecksMax) return 0;
-  ERR_set_mark();
-  EVP_PKEY* const key = X509_get0_pubkey(issuer);
-  const bool valid = key != nullptr && X509_verify(certificate, key) == 1;
-  ERR_pop_to_mark();
-  return valid ? 1 : 0;
-}
-
-// OpenSSL takes a leaf with its CA's name and no key identifiers for self-signed. Its remaining checks cover the CA.
-bool append_trusted_issuer(X509_STORE_CTX* check) {
-  X509* issuer = nullptr;
-  if (X509_STORE_CTX_get1_issuer(&issuer, check, X509_STORE_CTX_get0_cert(check)) != 1) return false;
-  if (X509_check_trust(issuer, X509_TRUST_SSL_SERVER, 0) != X509_TRUST_REJECTED &&
-      sk_X509_push(X509_STORE_CTX_get0_chain(check), issuer) > 0)
-    return true;
-  X509_free(issuer);
-  return false;
-}
-
-bool go_accepts(X509_STORE_CTX* check) {
-  switch (X509_STORE_CTX_get_error(check)) {
-    case X509_V_ERR_INVALID_PURPOSE:  // only the extended key usage counts; a CA's right to sign is a separate check
-      return (X509_get_extended_key_usage(X509_STORE_CTX_get_current_cert(check)) & (XKU_SSL_SERVER | XKU_ANYEKU)) != 0;
-    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-      return append_trusted_issuer(check);
-    default:
-      return false;
-  }
-}
-
-int verify_like_go(X509_STORE_CTX* check, void* /*data*/) {
-  Verification verification{.transport = X509_STORE_CTX_get_verify_cb(check)};
-  if (X509_STORE_CTX_set_app_data(check, &verification) != 1) return 0;
-  X509_STORE_CTX_set_verify_cb(check, [](int ok, X509_STORE_CTX* at) {
-    if (ok != 0 || !go_accepts(at)) return verification_of(at)->transport(ok, at);  // checks the host name
-    X509_STORE_CTX_set_error(at, X509_V_OK);
-    return 1;
-  });
-  const bool valid = X509_verify_cert(check) == 1;
-  X509_STORE_CTX_set_app_data(check, nullptr);
-  return valid ? 1 : 0;
-}
+int verify_like_go(X509_STORE_CTX* check, void* /*data*/) { return go_rules::verify(*check, XKU_SSL_SERVER) ? 1 : 0; }
 
 // OpenSSL decodes a certificate's extensions at its first use. If handshakes do that concurrently, an application's
 // ThreadSanitizer reports a race, because it cannot see the library's atomics.
@@ -136,7 +81,7 @@ void set_up(context& context, const TlsTexts& texts) {
     // Every certificate in the file is a trust anchor, also an intermediate CA without its root.
     X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(raw), X509_V_FLAG_PARTIAL_CHAIN);
   }
-  X509_STORE_set_check_issued(SSL_CTX_get_cert_store(raw), is_signed_by);
+  go_rules::find_issuers_by_signature(*SSL_CTX_get_cert_store(raw));
   SSL_CTX_set_cert_verify_callback(raw, verify_like_go, nullptr);
   if (texts.certificate.empty()) return;
   // A key with a password would be asked for on the terminal.
