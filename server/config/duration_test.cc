@@ -20,6 +20,8 @@ TEST(Duration, ReadsGosForms) {
   EXPECT_EQ(parse_duration(".1s"), 100ms);
   EXPECT_EQ(parse_duration("1.s"), 1s);
   EXPECT_EQ(parse_duration("0.1s"), 100ms);
+  EXPECT_EQ(parse_duration("1.5000000000000000h0.250000000000000000001m"), 90min + 15s);
+  EXPECT_EQ(parse_duration("0.3333333333333333h"), 20min - 1ns);
   EXPECT_EQ(parse_duration("2540400h10m10s"), 2540400h + 10min + 10s);
 }
 
