@@ -236,7 +236,7 @@ class Logs(Case):
         """Keeps a write waiting for much longer than it took to submit, and returns its log line."""
         with ThreadPoolExecutor(1) as pool:
             began = time.monotonic()
-            write = pool.submit(self.call, server, "kv/put", key=b64("held"), value=b64(SECRET))
+            write = pool.submit(call, server, "kv/put", key=b64("held"), value=b64(SECRET))
             try:
                 eventually(lambda: metric(server, "etcd_server_proposals_pending"), 30, "the write waits")
                 time.sleep(0.8 + time.monotonic() - began)  # the fault's duration
@@ -268,7 +268,7 @@ class Logs(Case):
 
         def release():
             with ThreadPoolExecutor(1) as pool:
-                defragmentation = pool.submit(self.call, server, "maintenance/defragment")
+                defragmentation = pool.submit(call, server, "maintenance/defragment")
                 try:
                     eventually(lambda: metric(server, "etcd_disk_defrag_inflight") == 1, 30, "it is in flight")
                 finally:
