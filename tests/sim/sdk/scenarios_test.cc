@@ -206,6 +206,46 @@ TEST(Scenario, AWriteOnASilentConnectionLearnsItsOutcomeWithoutTheRetryBudget) {
   });
 }
 
+TEST(Scenario, AWriteThatIsSentOnceEndsOnASilentConnection) {
+  play(Protocol::kFallback, [](Simulation& sim, const conclave::Client& client) {
+    ASSERT_TRUE(client.commit(put("first")));
+    sim.network.lose_next_request();
+    const Time began = sim.scheduler.now();
+    const auto lost = client.commit(put("second"), {.timeout = 10min});
+    ASSERT_FALSE(lost);
+    EXPECT_EQ(lost.error().outcome, conclave::Outcome::kMayHaveHappened);
+    EXPECT_LT(sim.scheduler.now() - began, 33s);
+  });
+}
+
+TEST(Scenario, AWriteThatIsSentOnceEndsSoonOnAFrozenMember) {
+  const Plan plan{.cluster = {.size = 3, .etcd_features = true}, .endpoints = 3};
+  play_plan(plan, [](Simulation& sim, const conclave::Client& client) {
+    ASSERT_TRUE(client.commit(put("first")));
+    for (std::size_t member = 0; member < 3; ++member) sim.network.hold_requests(member, true);
+    const Time began = sim.scheduler.now();
+    EXPECT_FALSE(client.commit(put("second"), {.timeout = 20s}));
+    EXPECT_LT(sim.scheduler.now() - began, 3s);
+  });
+}
+
+TEST(Scenario, ASessionThatEndsInAnOutageIsRevokedSoonAfterIt) {
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    play_on({.seed = seed}, [](Simulation& sim, const conclave::Client& client) {
+      {
+        const auto session = conclave::Session::open(client).or_throw();
+        ASSERT_TRUE(client.put("data", "", {.lease = session.lease()}));
+        sim.members->kill(0);
+      }
+      sim.scheduler.run_for(6s);
+      sim.members->recover(0);
+      ASSERT_TRUE(client.get("data"));
+      sim.scheduler.run_for(550ms);  // a twentieth of the TTL, and a round trip
+      EXPECT_EQ(sim.history().changes("data").size(), 2U);
+    });
+  }
+}
+
 TEST(Scenario, AHoldWhoseResponseWasLostIsNotAppliedAgain) {
   play(Protocol::kIdentity, [](Simulation& sim, const conclave::Client& client) {
     sim.network.lose_next_response();

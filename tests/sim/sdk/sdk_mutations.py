@@ -145,6 +145,18 @@ TABLE = [
         (SRC + "client/calls/retry_policy.cc", "std::min(2 * usual_delay, std::max<Duration>(timeout / 2, kReadDelayMin))",
          "kLoginMax"),
     ]),
+    Mutation("no_free_copies", "without retry budget, a write with a lost response ends with an unknown outcome", SCENARIOS, [
+        (SRC + "client/calls/retry_policy.cc", "policy.free_copies = 2;", "policy.free_copies = 0;"),
+    ]),
+    Mutation("silent_write_never_ends", "a write without a timeout waits forever on a dead connection", SCENARIOS, [
+        (SRC + "client/calls/retry_policy.cc", "policy.silence_max = kSilenceMax + upload;", "(void)kSilenceMax;"),
+    ]),
+    Mutation("revocation_pauses_long", "a session that ends in an outage keeps its keys for seconds after it", SCENARIOS, [
+        (SRC + "client/calls/retry_policy.cc", ".pause_max = call.pause_max};", ".pause_max = std::chrono::seconds(2)};"),
+    ]),
+    Mutation("silent_member_not_probed", "a write that is sent once waits out its timeout on a frozen member", SCENARIOS, [
+        (SRC + "client/calls/retry_machine.cc", "actions.probe = others != 0;", ""),
+    ]),
     # --- Exactly-once writes
     Mutation("abandoned_list_not_sent", "an abandoned write is applied after a later one", SCENARIOS + SDK, [
         (SRC + "client/identity/identity.cc", "      numbers.abandoned[ticket.sequence] = ++numbers.abandonments;",
