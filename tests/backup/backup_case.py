@@ -8,7 +8,6 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from ctl_harness import SERVER, Ctl
-from encryption.age_keys import AgeKey
 from server import Server
 
 
@@ -55,8 +54,9 @@ class BackupCase(unittest.TestCase):
 
     def new_key(self) -> tuple[str, Path]:
         """Returns the public key and the private key's file."""
-        key = AgeKey(self.scratch / f"{os.urandom(6).hex()}.key")
-        return key.recipient, key.path
+        path = self.scratch / f"{os.urandom(6).hex()}.key"
+        subprocess.run(["age-keygen", "-o", path], check=True, capture_output=True)
+        return subprocess.check_output(["age-keygen", "-y", path], text=True).strip(), path
 
 
 def flipped(content: bytes, offset: int) -> bytes:
