@@ -57,6 +57,7 @@ class Options(ClusterTest):
                 (128, '"gte"', "gte k"), (128, "--prefx (did you mean --prefix?)", "get k --prefx"),
                 (128, "--nope;", "--nope get k"), (128, "did you mean member?", "memebr list"),
                 (128, 'put "--" before a command', "lock l ls -l"),
+                (128, "unknown option -hello;", "put k -hello"), (128, "unknown option -h5;", "put k -h5"),
                 (128, "KEY [RANGE_END]", "get"), (128, "command is required", "lease"), (128, "--limit", "get k --limit"),
                 (128, '--limit: "-1"', "get k --limit=-1"), (128, '--limit: ""', "get --limit= 5"),
                 (128, "--command-timeout", "get k --command-timeout 5"), (128, "true or false", "get k --prefix=maybe"),

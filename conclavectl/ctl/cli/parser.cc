@@ -96,6 +96,8 @@ bool take_option(const CommandPath& path, const std::vector<Option>& options, st
   if (value.starts_with('=')) {
     value.erase(0, 1);
   } else if (is_flag && !value.empty()) {
+    // A word such as -hello is not a group of flags, and must not pass for a request for help.
+    if (option->name == "help" || !std::ranges::contains(options, value.front(), &Option::letter)) return false;
     word = "-" + value;
     values[option->name].emplace_back("true");
     return true;
