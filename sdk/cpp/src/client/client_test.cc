@@ -84,6 +84,9 @@ TEST(ClientOptions, ComeFromTheEnvironment) {
 TEST(ClientOptions, IgnoreTheCertificateOfAServer) {
   for (const char* name : {"CONCLAVE_CERT_FILE", "CONCLAVE_KEY_FILE"}) ::setenv(name, "server.pem", 1);
   EXPECT_EQ(ClientOptions::from_environment().or_throw().tls, TlsOptions{});
+  expect_refused({.endpoints = {"a:1"}, .user = "root", .password = "secret"}, "CONCLAVE_SDK_CERT_FILE");
+  EXPECT_TRUE(Client::open({.endpoints = {"http://a:1"}}));
+  EXPECT_TRUE(Client::open({.endpoints = {"a:1", "https://b:1"}}));
   for (const char* name : {"CONCLAVE_CERT_FILE", "CONCLAVE_KEY_FILE"}) ::unsetenv(name);
 }
 

@@ -1,6 +1,7 @@
 #include "client/members/endpoint_urls.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "client/address.h"
@@ -57,6 +58,13 @@ Result<std::vector<std::string>> normalize_endpoints(const ClientOptions& option
   for (std::string& url : urls) {
     if (url.find('@') != std::string::npos)  // not quoted: it may contain a password
       return fail(Code::kInvalidArgument, "endpoints: a URL must not contain credentials; set user and password");
+    // The variable shows that the user expects TLS, so a password must not be sent in clear text by default.
+    if (const char* file = std::getenv("CONCLAVE_CERT_FILE"); file && *file && !tls && !url.contains("://")) {
+      return fail(Code::kInvalidArgument, "endpoints: '" + printable_excerpt(url) +
+                                              "' has no scheme, and CONCLAVE_CERT_FILE configures only a server; add "
+                                              "http:// or https://, or set CONCLAVE_SDK_CERT_FILE and "
+                                              "CONCLAVE_SDK_KEY_FILE");
+    }
     auto normalized = normalize_endpoint(url, tls);
     if (!normalized) {
       return fail(Code::kInvalidArgument,

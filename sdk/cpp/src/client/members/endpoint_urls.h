@@ -14,7 +14,8 @@ namespace conclave::inline v1::internal {
 std::vector<std::string> split_endpoint_list(std::string_view list);
 
 // Returns `options.endpoints` as 1 to kEndpointsMax URLs with the same scheme. An endpoint without a scheme uses https
-// if a TLS option is set or another endpoint uses https, and http otherwise.
+// if a TLS option is set or another endpoint uses https, and http otherwise. It is an error instead of http while
+// CONCLAVE_CERT_FILE is set.
 Result<std::vector<std::string>> normalize_endpoints(const ClientOptions& options);
 
 // Returns the normalized form of a client URL in the member list that was read from the endpoint `source`. The error
