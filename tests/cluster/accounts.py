@@ -19,15 +19,15 @@ def prefix(text: str) -> Json:
     return span(text, text[:-1] + chr(ord(text[-1]) + 1))
 
 
-def call(server: Server, path: str, /, **request: Any) -> Json:
-    status, response = server.post(f"/v3/{path}", request, timeout=30)
+def call(server: Server, path: str, /, *, timeout: float = 30, **request: Any) -> Json:
+    status, response = server.post(f"/v3/{path}", request, timeout=timeout)
     assert status == 200, f"{path}: {response}"
     return response
 
 
 def values_below(server: Server, start: str) -> dict[str, str]:
     """The keys with this prefix and their values, in key order."""
-    found = call(server, "kv/range", **prefix(start)).get("kvs", [])
+    found = call(server, "kv/range", timeout=5, **prefix(start)).get("kvs", [])
     return {unb64(kv["key"]): unb64(kv.get("value", "")) for kv in found}
 
 

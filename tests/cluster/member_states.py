@@ -23,7 +23,7 @@ def metric(server: Server, name: str) -> Any:
 
 def alarms(server: Server) -> list[tuple[str, str]]:
     """The active alarms as (member ID, type) pairs."""
-    response = call(server, "maintenance/alarm", action="GET")
+    response = call(server, "maintenance/alarm", action="GET", timeout=15)
     return [(alarm.get("memberID", "0"), alarm["alarm"]) for alarm in response.get("alarms", [])]
 
 
@@ -42,7 +42,7 @@ def free_quota(server: Server) -> None:
     The member needs --auto-compaction-before-quota=false, or it may compact first.
     """
     _, deleted = server.post("/v3/kv/deleterange", {"key": b64("fill/"), "range_end": b64("fill0")}, timeout=15)
-    call(server, "kv/compaction", revision=deleted["header"]["revision"], physical=True)
+    call(server, "kv/compaction", revision=deleted["header"]["revision"], physical=True, timeout=15)
     eventually(lambda: not alarms(server), 30, "NOSPACE clears")
 
 

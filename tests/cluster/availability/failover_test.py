@@ -33,7 +33,7 @@ def main():
     first.flags = ["--election-timeout", "2000"]  # only for the first election
     leader.flags = last.flags = NEVER
     with cluster:
-        call(first, "maintenance/transfer-leadership", targetID=leader.member_id)
+        call(first, "maintenance/transfer-leadership", targetID=leader.member_id, timeout=20)
         leader.put("k", "before", timeout=20)
         term = leader.status(timeout=20)["raftTerm"]
 

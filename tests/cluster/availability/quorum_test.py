@@ -32,7 +32,7 @@ def added_member_restores_quorum(program):
         eventually(lambda: leader.put("x", "1"), 15, "a put")
         added = cluster.make("", "existing")
         added.initial = cluster.initial()
-        call(leader, "cluster/member/add", peerURLs=[added.peer_url])
+        call(leader, "cluster/member/add", peerURLs=[added.peer_url], timeout=15)
         cluster.forget(leader)
         added.start()
         eventually(lambda: added.put("y", "2"), 15, "a put")
@@ -98,7 +98,7 @@ def forgotten_force_flag_splits_nothing(program):
         assert restart("--force-new-cluster") == 1
         added = cluster.make("", "existing")
         added.initial = cluster.initial()
-        call(forced, "cluster/member/add", peerURLs=[added.peer_url])
+        call(forced, "cluster/member/add", peerURLs=[added.peer_url], timeout=15)
         added.start()
         eventually(lambda: all("name" in member for member in members()), 15, "the member has joined")
         assert restart("--force-new-cluster") == 2
