@@ -3,7 +3,7 @@ import http.client, os, random, shutil, signal, tempfile, time
 
 from certificates import Authority
 from ports import reserve_port
-from proxy import Wires, has_socket, listen_on
+from proxy import Wires, listen_on, sockets_of
 from server import Server, b64, suspend
 
 HEARTBEAT_MS, ELECTION_MS = 60, 600  # smaller than the defaults: the tests wait for many elections
@@ -108,7 +108,7 @@ class Cluster:
         self.folder = tempfile.mkdtemp(prefix="conclave-cluster-")
         self.authority = Authority(self.folder) if tls else None
         self.wires = Wires(self.owner) if proxied else None
-        self.members = {}
+        self.members, self.owners = {}, {}
         for _ in range(size):
             self.make("", "new")
         for member in self:
@@ -166,7 +166,10 @@ class Cluster:
             print(f"left for a look: {self.folder}", flush=True)
 
     def owner(self, inode):
-        return next((m.name for m in self if m.process and has_socket(m.process.pid, inode)), None)
+        # One scan serves all waiting connections. With a scan for each, they can time out and redial indefinitely.
+        if inode not in self.owners:
+            self.owners = {one: m.name for m in self if m.process for one in sockets_of(m.process.pid)}
+        return self.owners.get(inode)
 
     # Who leads
 

@@ -5,7 +5,7 @@ the direction of its frames; inside TLS it cannot be recognized.
 Every member advertises the port of its proxy as its peer URL. Who dials is looked up in /proc: the owner of the
 socket at the other end. That works for any protocol and tells a member that was started anew from its former life.
 """
-import asyncio, errno, os, socket, struct, threading
+import asyncio, contextlib, errno, os, re, socket, struct, threading
 
 CHUNK_BYTES = 64 * 1024
 HELLO_MAGIC, KIND_OFFSET, KIND_REVERSE = b"\xc7CVp", 16, b"\x03"  # docs/internals/format-peer.md
@@ -45,17 +45,14 @@ def inode_by_table(port, to_port):
     return None
 
 
-def has_socket(pid, inode):
-    try:
+def sockets_of(pid):
+    """The inodes of a process's sockets."""
+    inodes = []
+    with contextlib.suppress(OSError):
         for number in os.listdir(f"/proc/{pid}/fd"):
-            try:
-                if os.readlink(f"/proc/{pid}/fd/{number}") == f"socket:[{inode}]":
-                    return True
-            except OSError:
-                pass
-    except OSError:
-        pass
-    return False
+            with contextlib.suppress(OSError):
+                inodes += re.findall(r"^socket:\[(\d+)]", os.readlink(f"/proc/{pid}/fd/{number}"))
+    return inodes
 
 
 class Wires:
@@ -119,7 +116,7 @@ class Wires:
         up = None
         try:
             inode = inode_of(writer.get_extra_info("peername")[1], port)
-            sender = inode and self.who(inode)
+            sender = inode not in (None, "0") and self.who(inode)  # a closed socket has the inode 0
             if not sender:
                 return  # gone already
             first = await reader.read(CHUNK_BYTES)
