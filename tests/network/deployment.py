@@ -8,6 +8,7 @@ import time
 from collections import Counter
 from itertools import pairwise
 from pathlib import Path
+from typing import Any
 
 import accounts
 from certificates import Authority
@@ -40,7 +41,7 @@ class Member(Server):
     def connect(self, timeout: float = 5) -> http.client.HTTPConnection:
         return http.client.HTTPSConnection(self.address, 2379, timeout=timeout, context=self.context)
 
-    def call(self, path: str, /, **request: object) -> accounts.Json:
+    def call(self, path: str, /, **request: Any) -> accounts.Json:
         """Calls as root, with a new login if the member no longer accepts the token."""
         if self.post("/v3/auth/user/list", {})[0] != 200:
             self.headers.clear()

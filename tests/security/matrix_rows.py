@@ -68,7 +68,7 @@ class World:
         return call(self.server, "maintenance/status")["leader"]
 
     def alarm(self, action: str) -> Json:
-        request = {"memberID": self.member(), "alarm": "NOSPACE"}
+        request: Json = {"memberID": self.member(), "alarm": "NOSPACE"}
         if action == "DEACTIVATE":
             call(self.server, "maintenance/alarm", action="ACTIVATE", **request)
         return {"action": action, **request}
