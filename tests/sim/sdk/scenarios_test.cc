@@ -1,6 +1,7 @@
 // Scripted forms of the faults that random runs have found, because a seed's run changes with the code.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <set>
 #include <stop_token>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "conclave/counter.h"
 #include "conclave/mutex.h"
 #include "conclave/nonblocking.h"
+#include "conclave/registry.h"
 #include "conclave/semaphore.h"
 #include "conclave/watch.h"
 #include "sim/sdk/play.h"
@@ -264,6 +266,22 @@ TEST(Scenario, ALateHoldIsNotAppliedAfterTheRelease) {
     ASSERT_TRUE(barrier.release());
     sim.scheduler.run_for(3s);
     EXPECT_TRUE(sim.history().changes("barrier").empty());
+  });
+}
+
+TEST(Scenario, ALateRegistrationDoesNotReviveADeregisteredInstance) {
+  play([](Simulation& sim, const conclave::Client& client) {
+    ASSERT_TRUE(client.commit(put("first")));
+    conclave::Registry registry(client);
+    sim.network.deliver_next_request_late(10s);
+    auto self = registry.add({.service = "pay", .id = "a", .address = "10.0.0.7", .port = 80}).or_throw();
+    ASSERT_TRUE(self.wait_ready());
+    ASSERT_TRUE(self.close());
+    sim.scheduler.run_for(15s);
+    // Only the fallback cannot prevent the late request from creating the record again.
+    EXPECT_EQ(std::ranges::count_if(sim.history().changes("/services/pay/a"), &Change::creates),
+              sim.plan.cluster.etcd_features ? 2 : 1);
+    EXPECT_FALSE(client.get("/services/pay/a").or_throw());
   });
 }
 

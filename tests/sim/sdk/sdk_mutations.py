@@ -188,7 +188,7 @@ TABLE = [
     Mutation("sync_ignores_deletions", "a view still has a deleted key after sync", SCENARIOS, [
         (SRC + "watch/follower.cc", "  if (summary.count != delivered_.keys) return false;\n", ""),
     ]),
-    Mutation("stray_record_stays", "a late request revives a deregistered instance", FALLBACK, [
+    Mutation("stray_record_stays", "a late request revives a deregistered instance", SCENARIOS, [
         (SRC + "discovery/stray_record_guard.cc", "  if (!record || record->start != start_) return;",
          "  if (!record || !start_.empty()) return;"),
     ]),
