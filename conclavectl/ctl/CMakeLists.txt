@@ -22,6 +22,7 @@ file(GLOB backup_sources backup/*.cc commands/backup.cc)
 set_source_files_properties(${backup_sources} PROPERTIES UNITY_GROUP backup)
 # These files read input byte by byte. Unoptimized and under the sanitizers, the largest input would take minutes.
 if(CMAKE_BUILD_TYPE STREQUAL Checked)
-  set_source_files_properties(cli/input.cc cli/words.cc PROPERTIES COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
+  set_source_files_properties(cli/input.cc cli/words.cc transfer/export_format.cc PROPERTIES
+    COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
 endif()
 conclave_install_program(conclavectl ctl)
