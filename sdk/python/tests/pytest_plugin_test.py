@@ -86,6 +86,27 @@ def test_the_variables_of_the_developer_are_hidden_and_then_restored(run_pytest,
     assert client.get("app/k") is client.get("mine/app/k") is None
 
 
+def test_a_client_from_the_import_fails_the_test_and_sends_nothing(run_pytest, client):
+    output = run_pytest("""
+        import asyncio, contextlib
+        unused, used, awaited = Client(timeout=30), Client(timeout=30), AsyncClient(timeout=30)
+        mutex, lock = unused.mutex("locks/a"), used.lock("locks/b")
+        @pytest.mark.parametrize("use", [
+            lambda: unused.put("k/put", ""), mutex.acquire, lambda: lock.commit(Put("k/commit", "")),
+            lambda: used.register("s", "::1", 1), lambda: used.queue("k/queue").get(timeout=0),
+            lambda: asyncio.run(awaited.put("k/async", ""))])
+        def test_catching_the_error_does_not_help(conclave_server, use):
+            with contextlib.suppress(Error):
+                use()
+        def test_that_leaves_them_alone(conclave_client):
+            conclave_client.put("k/own", repr(used), timeout=30)
+        def test_without_the_fixture():
+            lock.commit_and_unlock(Put("k/intended", ""))
+        """, status=pytest.ExitCode.TESTS_FAILED)
+    assert "8 passed, 6 errors" in output and "test_app.py:5, before the test's own server started" in output, output
+    assert [kv.key for kv in client.get_prefix("k/")] == ["k/intended"]
+
+
 @pytest.mark.parametrize(("ending", "status"), [("raise KeyboardInterrupt", pytest.ExitCode.INTERRUPTED),
                                                 ("os.kill(os.getpid(), signal.SIGKILL)", -signal.SIGKILL)])
 def test_the_server_ends_with_pytest(run_pytest, ending, status):

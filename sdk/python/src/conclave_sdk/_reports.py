@@ -17,6 +17,9 @@ class Caller:
             frame = frame.f_back
         self._file, self._line, self._globals = frame.f_code.co_filename, frame.f_lineno, frame.f_globals
 
+    def __str__(self) -> str:
+        return f"{self._file}:{self._line}"
+
     @property
     def module(self) -> str:
         """The name of the calling module."""

@@ -18,6 +18,7 @@ class Resource:
 
     _pointer: Pointer = None
     _name: object = None  # for repr()
+    _barred: Callable[[], Error] | None = None  # set on a client by testing.py; returns the error of its requests
 
     def __init__(self, pointer: Pointer, parent: Resource | None, name: object, *, keep: bool = False) -> None:
         self._pid, self._parent, self._name = process_id[0], parent, name
@@ -73,8 +74,13 @@ class Resource:
             raise self._closed()
         return pointer
 
+    def _check_not_barred(self) -> None:
+        if barred := (self if self._parent is None else self._parent)._barred:
+            raise barred()
+
     async def _call(self, function: Any, *arguments: Any) -> Call:
         """Runs a function of conclave_c/nonblocking.h on the handle."""
+        self._check_not_barred()
         call = Call().start(function, self._use(), *arguments)
         await Wait(call)
         return self._check(call)

@@ -66,6 +66,7 @@ class Connection(Resource):
         if endpoints == "":
             raise ValueError("endpoints is empty; omit it to use CONCLAVE_ENDPOINTS")
         self._timeout, self._session_ttl = timeout, ttl_of(session_ttl, "session_ttl")
+        self._made_at = str(Caller())
         self._session = Session(self._session_ttl)
         self._acquired: weakref.WeakValueDictionary[object, Any] = weakref.WeakValueDictionary()  # see Holders
         self._acquired_mutex = threading.RLock()
@@ -121,6 +122,7 @@ class Connection(Resource):
         return create("client", lib.conclave_client_open, self._saved)
 
     def _use(self) -> Pointer:
+        self._check_not_barred()
         if self._saved is not None:
             with _reopening.setdefault(os.getpid(), threading.RLock()):
                 if self._saved is not None and self._pid != os.getpid():
@@ -135,7 +137,7 @@ class Connection(Resource):
         return "connected" if self._is_connected() else "connecting"
 
     def _is_connected(self) -> bool:
-        return lib.conclave_client_state(self._use()) in (lib.CONCLAVE_CONNECTED, lib.CONCLAVE_DEGRADED)
+        return lib.conclave_client_state(Resource._use(self)) in (lib.CONCLAVE_CONNECTED, lib.CONCLAVE_DEGRADED)
 
     def _deadline(self, timeout: float | None) -> Deadline:
         return Deadline(self._timeout if timeout is None else timeout)

@@ -1,4 +1,5 @@
 """pytest fixtures that give each test its own server. pytest finds them once the package is installed."""
+import functools
 import http.client
 import os
 import shutil
@@ -13,6 +14,8 @@ from pathlib import Path
 import pytest
 
 from . import Client
+from .connection import Connection, _connections
+from .errors import Code, Error, Outcome
 
 __all__ = ["Server", "conclave_client", "conclave_server"]
 
@@ -88,18 +91,40 @@ def _reserved_port() -> Iterator[int]:
         yield reservation.getsockname()[1]
 
 
+@contextmanager
+def _earlier_clients_barred() -> Iterator[None]:
+    """Their requests raise Error, and the test fails at its end, because the application may have caught that."""
+    problems: set[str] = set()
+
+    def refuse(client: Connection) -> Error:
+        problem = (f"the test used the client of {client._name} that was made at {client._made_at}, before the test's "
+                   "own server started; make the client when the application starts, not on import")
+        problems.add(problem)
+        return Error(problem, Code.FAILED_PRECONDITION, Outcome.NEVER_WORKS)
+
+    with pytest.MonkeyPatch.context() as patch:
+        for reference in _connections.valuerefs():
+            if (client := reference()) and client._pointer is not None:
+                patch.setattr(client, "_barred", functools.partial(refuse, client))
+        yield
+    if problems:
+        pytest.fail("\n".join(sorted(problems)), pytrace=False)
+
+
 @pytest.fixture
 def conclave_server(monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
     """An empty server for one test. The program is CONCLAVE_BIN, or else `conclave` in PATH.
 
     During the test, CONCLAVE_ENDPOINTS names this server, so `Client()` connects to it, also in child processes. All
-    other `CONCLAVE_*` and `ETCD_*` variables except CONCLAVE_BIN are unset. Clients made earlier keep their options.
+    other `CONCLAVE_*` and `ETCD_*` variables except CONCLAVE_BIN are unset.
+
+    A client that was made earlier belongs to another cluster. It sends none of the test's requests, and the test fails.
     """
     program = _find_program()
     for name in list(os.environ):
         if name.startswith(_SETTINGS) and name != "CONCLAVE_BIN":
             monkeypatch.delenv(name)
-    with (tempfile.TemporaryDirectory(prefix="conclave-") as directory,
+    with (_earlier_clients_barred(), tempfile.TemporaryDirectory(prefix="conclave-") as directory,
           _reserved_port() as port, _reserved_port() as peer_port):
         server = Server(program, Path(directory), port, peer_port)
         monkeypatch.setenv("CONCLAVE_ENDPOINTS", server.endpoint)
