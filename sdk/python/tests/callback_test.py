@@ -127,3 +127,13 @@ def test_a_config_outlives_the_loop_of_its_callback(script):
             time.sleep(0.01)
         """)
     assert "on_change raised" in process.communicate(timeout=60)[1] and process.returncode == 0
+
+
+def test_the_blocking_side_of_an_async_client_takes_callbacks_without_a_loop(async_client):
+    async def check():
+        return True
+
+    with async_client.blocking.register("s", "::1", 1, check=lambda: True, grace=0) as registration:
+        assert registration.state.name == "REGISTERED"
+    with pytest.raises(TypeError, match="check must be a plain function"):
+        async_client.blocking.register("s", "::1", 1, check=check)

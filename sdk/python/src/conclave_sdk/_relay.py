@@ -33,9 +33,11 @@ def callback_of(function: Any, name: str, awaits: bool, timeout: float | None = 
     """A function for a relay's thread. With `awaits`, the running loop awaits its result, for at most `timeout`."""
     if not callable(function):
         raise TypeError(f"{name} must be a function, not {type(function).__name__}")
-    if not awaits and inspect.iscoroutinefunction(function):
+    loop, loop_thread = None, threading.current_thread()
+    with suppress(RuntimeError):  # a thread without a loop may use AsyncClient.blocking
+        loop = asyncio.get_running_loop() if awaits else None
+    if not loop and inspect.iscoroutinefunction(function):
         raise TypeError(f"{name} must be a plain function, because it runs on a thread without an event loop")
-    loop, loop_thread = asyncio.get_running_loop() if awaits else None, threading.current_thread()
 
     def call(*arguments: object) -> Any:
         result = function(*arguments)
