@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <charconv>
 #include <chrono>
 #include <condition_variable>
@@ -39,6 +40,8 @@ int status_of(const Response& response, char* reason, std::size_t reason_size) {
 }
 
 conclave_relay& relay_of(void* user) { return *static_cast<conclave_relay*>(user); }
+
+std::atomic<conclave_relay*> client_relay;
 
 }  // namespace
 
@@ -115,8 +118,17 @@ void conclave_relay_respond(conclave_relay* relay, int status, conclave_str reas
   relay->changed.notify_all();
 }
 
-void conclave_relay_log(conclave_log_level level, conclave_str line, void* user) {
-  conclave_relay& relay = relay_of(user);
+void conclave_relay_serve_clients(conclave_relay* relay) { client_relay = relay; }
+
+void conclave_relay_state(conclave_connection_state state, conclave_str why, void* user) {
+  conclave_relay& relay = *client_relay;
+  const MutexGuard lock(relay.mutex);
+  relay.request.add({state, reinterpret_cast<std::intptr_t>(user)}, {}, view(why));
+  relay.deliver();
+}
+
+void conclave_relay_log(conclave_log_level level, conclave_str line, void* /*user*/) {
+  conclave_relay& relay = *client_relay;
   const MutexGuard lock(relay.mutex);
   if (relay.request.size() < kLogBytesMax) {
     relay.request.add({level}, {}, view(line));

@@ -28,9 +28,15 @@ CONCLAVE_API void conclave_relay_receive(conclave_relay* relay, conclave_call* c
 // Responds to the request that was received last.
 CONCLAVE_API void conclave_relay_respond(conclave_relay* relay, int status, conclave_str reason);
 
-// The next two wait for no response.
+// A client may call back after it has been freed, so its callbacks go to one relay per process, which is never freed.
+// Their `user` is a number. Call this before opening a client, also in a forked child.
+CONCLAVE_API void conclave_relay_serve_clients(conclave_relay* relay);
+
+// The next three wait for no response.
 // (level) with the line as its value. Lines accumulate up to a limit; further ones are counted in a warning.
 CONCLAVE_API void conclave_relay_log(conclave_log_level level, conclave_str line, void* user);
+// (state, user) with the reason as its value, among the lines. `user` must not be 0.
+CONCLAVE_API void conclave_relay_state(conclave_connection_state state, conclave_str why, void* user);
 // (CONCLAVE_RELAY_CHANGED), once for all changes since the last request.
 CONCLAVE_API void conclave_relay_instances(const conclave_instances* now, void* user);
 

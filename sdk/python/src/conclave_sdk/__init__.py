@@ -4,6 +4,7 @@ from ._keys import KeyValue, KeyValues
 from .clients import AsyncClient, Client
 from .configuration import AsyncConfig, Config, Release
 from .connection import Connection as Connection
+from .connection import ConnectionState
 from .discovery import AsyncDiscovery, Balancer, Discovery, Instance, Pick
 from .elections import AsyncLeadership, AsyncLeaderView, Leader, Leadership, LeaderView
 from .errors import Closed, Code, DeadlineExceeded, Error, LockHeld, LockLost, Outcome, QueueEmpty, WatchGap
@@ -20,8 +21,8 @@ __version__ = _version
 __all__ = [
     "AsyncClient", "AsyncConfig", "AsyncDiscovery", "AsyncLeaderView", "AsyncLeadership", "AsyncLease", "AsyncLock",
     "AsyncMutex", "AsyncRegistration", "AsyncWatch", "AsyncWorkQueue", "Balancer", "Client", "Closed", "Code",
-    "Compare", "Config", "DeadlineExceeded", "Delete", "Discovery", "Error", "Event", "Get", "Health", "Instance",
-    "KeyValue", "KeyValues", "Leader", "LeaderView", "Leadership", "Lease", "Lock", "LockHeld", "LockLost", "Mutex",
-    "Operation", "Outcome", "Pick", "Put", "QueueEmpty", "ReadWriteLock", "Registration", "RegistrationState",
-    "Release", "TxnResult", "Watch", "WatchGap", "WorkQueue",
+    "Compare", "Config", "ConnectionState", "DeadlineExceeded", "Delete", "Discovery", "Error", "Event", "Get",
+    "Health", "Instance", "KeyValue", "KeyValues", "Leader", "LeaderView", "Leadership", "Lease", "Lock", "LockHeld",
+    "LockLost", "Mutex", "Operation", "Outcome", "Pick", "Put", "QueueEmpty", "ReadWriteLock", "Registration",
+    "RegistrationState", "Release", "TxnResult", "Watch", "WatchGap", "WorkQueue",
 ]

@@ -1,18 +1,15 @@
 """Runs the C SDK's callbacks on Python threads. native/relay.h has the requests."""
 import asyncio
 import inspect
-import logging
-import os
 import sys
 import threading
-import traceback
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
 from ._calls import Call, Wait
 from ._durations import FOREVER, milliseconds
-from ._native import Pointer, c_str, create, ffi, lib, owned
+from ._native import Pointer, c_str, create, lib, owned
 from ._operations import run
 from ._reports import logger, type_and_place
 from .errors import Code, Error, Outcome
@@ -108,35 +105,3 @@ class Relay:
     def stop(self) -> None:
         """Makes current and future callbacks return at once, and ends `serve`."""
         lib.conclave_relay_stop(self.pointer)
-
-
-def _log(request: Call) -> None:
-    rows, data = request.rows()
-    for _, begin, end, level, *_ in rows:
-        try:
-            logger.log((logging.INFO, logging.WARNING, logging.ERROR)[level], "%s",
-                       data[begin:end].decode(errors="replace"))
-        except Exception:  # noqa: BLE001 (a failing handler must not end all logging)
-            traceback.print_exc()
-
-
-_log_relays: dict[int, Relay] = {}
-
-
-def log_relay() -> Relay:
-    """One per process, and never freed, because a client may still log shortly after it has been freed."""
-    pid = os.getpid()
-    if pid not in _log_relays:
-        relay = Relay()
-        ffi.gc(relay.pointer, None)
-        relay.start("log", relay.serve, _log)
-        if _log_relays.setdefault(pid, relay) is not relay:
-            relay.stop()
-    return _log_relays[pid]
-
-
-def flush_log() -> None:
-    """Delivers the remaining lines, and drops all later ones."""
-    if relay := _log_relays.get(os.getpid()):
-        relay.stop()
-        relay.thread.join(1)

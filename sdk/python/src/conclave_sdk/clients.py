@@ -7,7 +7,7 @@ from ._native import Data, File
 from ._operations import awaitable, operation_of, run_async
 from ._resource import AsyncResource, Opening, opening
 from .configuration import AsyncConfig
-from .connection import Connection
+from .connection import Connection, ConnectionState
 from .mutexes import AsyncMutex, ReadWriteLock
 
 
@@ -37,25 +37,31 @@ class Client(Connection):
 class AsyncClient(AsyncResource[Client]):
     """A Client for asyncio. It is not bound to an event loop, so it can be made on import.
 
-    A call that opens an object can be awaited, or used with `async with`. If a callback other than `parse` is a
-    coroutine function, it runs in the event loop of the call that received it.
+    A call that opens an object can be awaited, or used with `async with`. If a callback other than `parse` and
+    `on_state` is a coroutine function, it runs in the event loop of the call that received it.
     """
 
     def __init__(self, endpoints: str | Iterable[str] | None = None, *, key_prefix: str | None = None,
                  timeout: float = 5, session_ttl: int = 10, ca_file: File | None = None, cert_file: File | None = None,
                  key_file: File | None = None, server_name: str | None = None, user: str | None = None,
-                 password: str | None = None, password_file: File | None = None, follow_members: bool = False) -> None:
+                 password: str | None = None, password_file: File | None = None, follow_members: bool = False,
+                 on_state: Callable[[ConnectionState, str], object] | None = None) -> None:
         """The options are those of Client."""
         super().__init__(Client(endpoints, key_prefix=key_prefix, timeout=timeout, session_ttl=session_ttl,
                                 ca_file=ca_file, cert_file=cert_file, key_file=key_file, server_name=server_name,
                                 user=user, password=password, password_file=password_file,
-                                follow_members=follow_members))
+                                follow_members=follow_members, on_state=on_state))
         self._inner._awaits = True
 
     @property
     def blocking(self) -> Client:
         """The same connection and session, for a program's threads. Closing either client closes both."""
         return self._inner
+
+    @property
+    def state(self) -> ConnectionState:
+        """Like Client.state."""
+        return self._inner.state
 
     get = awaitable(kv.get)
     get_prefix = awaitable(kv.get_prefix)

@@ -4,16 +4,18 @@ import os
 import threading
 import weakref
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
+from enum import IntEnum
 from pathlib import Path
 from typing import Any, Self
 
 from ._calls import Call, Wait, on_thread
+from ._client_events import StateListener, flush_log, receive_client_events
 from ._durations import Deadline, milliseconds, ttl_of
 from ._native import File, Pointer, create, invoke, lib, options
 from ._operations import blocking, operation_of
-from ._relay import flush_log, log_relay, require_real_threads
+from ._relay import callback_of, require_real_threads
 from ._reports import Caller, logger
 from ._resource import Resource
 from ._session import Session
@@ -45,19 +47,34 @@ def _with_environment(**given: Any) -> dict[str, Any]:
     return given
 
 
+class ConnectionState(IntEnum):
+    """Whether a client can reach its cluster."""
+
+    CONNECTING = 0  #: no member has responded lately, or none has a leader
+    CONNECTED = 1
+    CLOSED = 2
+    DEGRADED = 3  #: calls succeed, but a member has failed and not recovered yet
+    SERVING_FROM_CACHE = 4  #: no member responds, and a view or configuration comes from its cache file
+
+
 class Connection(Resource):
     """The base class of Client."""
 
     _awaits = False  # whether it belongs to an AsyncClient, whose callbacks may be coroutine functions
+    _end_listener: Callable[[], object] | None = None
 
     def __init__(self, endpoints: str | Iterable[str] | None = None, *, key_prefix: str | None = None,
                  timeout: float = 5, session_ttl: int = 10, ca_file: File | None = None, cert_file: File | None = None,
                  key_file: File | None = None, server_name: str | None = None, user: str | None = None,
-                 password: str | None = None, password_file: File | None = None, follow_members: bool = False) -> None:
+                 password: str | None = None, password_file: File | None = None, follow_members: bool = False,
+                 on_state: Callable[[ConnectionState, str], object] | None = None) -> None:
         """Returns at once, even if the cluster is down. Environment variables supply the omitted options.
 
         `timeout` is the default of all calls except those that wait for a lock, an election, an item or an event. The
         locks of a crashed process are released after `session_ttl` seconds.
+
+        `on_state` gets each new `state` and its reason, on a thread of its own, and CLOSED last. It may miss a short
+        change. With it, the client contacts the cluster at once, and otherwise with its first call.
         """
         if timeout <= 0:
             raise ValueError("timeout must be positive")
@@ -67,6 +84,7 @@ class Connection(Resource):
             raise ValueError("endpoints is empty; omit it to use CONCLAVE_ENDPOINTS")
         self._timeout, self._session_ttl = timeout, ttl_of(session_ttl, "session_ttl")
         self._made_at = str(Caller())
+        self._on_state = None if on_state is None else callback_of(on_state, "on_state", awaits=False)
         self._session = Session(self._session_ttl)
         self._acquired: weakref.WeakValueDictionary[object, Any] = weakref.WeakValueDictionary()  # see Holders
         self._acquired_mutex = threading.RLock()
@@ -79,6 +97,13 @@ class Connection(Resource):
                                        callback_threads=_CALLBACK_THREADS, log=lib.conclave_relay_log, **given)
         super().__init__(self._open(), None, given["endpoints"])
         _connections[id(self)] = self
+
+    @property
+    def state(self) -> ConnectionState:
+        """The state of the connection. It is read from memory, and does not count as a use of the client."""
+        if (pointer := self._pointer) is not None and self._is_open():
+            return ConnectionState(lib.conclave_client_state(pointer))
+        return ConnectionState.CLOSED if self._saved is None else ConnectionState.CONNECTING
 
     @blocking
     async def close(self, timeout: float | None = None) -> None:
@@ -118,8 +143,22 @@ class Connection(Resource):
 
     def _open(self) -> Pointer:
         require_real_threads()
-        self._saved.user = log_relay().pointer
-        return create("client", lib.conclave_client_open, self._saved)
+        receive_client_events()
+        if (on_state := self._on_state) is None:
+            return create("client", lib.conclave_client_open, self._saved)
+        listener = StateListener(lambda change: on_state(ConnectionState(change[0]), change[1]))
+        self._end_listener = weakref.finalize(self, listener.close)
+        self._saved.on_state, self._saved.user = lib.conclave_relay_state, listener.user
+        try:
+            return create("client", lib.conclave_client_open, self._saved)
+        except BaseException:
+            listener.close()
+            raise
+
+    def _release(self) -> None:
+        super()._release()
+        if self._end_listener:
+            self._end_listener()
 
     def _use(self) -> Pointer:
         self._check_not_barred()
@@ -137,7 +176,7 @@ class Connection(Resource):
         return "connected" if self._is_connected() else "connecting"
 
     def _is_connected(self) -> bool:
-        return lib.conclave_client_state(Resource._use(self)) in (lib.CONCLAVE_CONNECTED, lib.CONCLAVE_DEGRADED)
+        return self.state in (ConnectionState.CONNECTED, ConnectionState.DEGRADED)
 
     def _deadline(self, timeout: float | None) -> Deadline:
         return Deadline(self._timeout if timeout is None else timeout)
