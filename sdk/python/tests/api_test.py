@@ -30,7 +30,8 @@ def test_each_asyncio_class_has_the_calls_of_its_blocking_class():
     for name in (name for name in conclave_sdk.__all__ if name.startswith("Async")):
         twin = getattr(conclave_sdk, name)
         for call, member in public(getattr(conclave_sdk, name[5:])).items():
-            assert str(parameters(getattr(twin, call))) == str(parameters(member)), (name, call)
+            expected = str(parameters(member)).replace("Leadership], object]", "AsyncLeadership], collections.abc.Awaitable[object]]")
+            assert str(parameters(getattr(twin, call))) == expected, (name, call)
     assert parameters(AsyncClient.__init__) == parameters(Client.__init__)
     assert [isinstance(create_autospec(kind).get, AsyncMock) for kind in (Client, AsyncClient)] == [False, True]
 

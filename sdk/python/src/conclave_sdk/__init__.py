@@ -1,6 +1,7 @@
 """Service discovery, locks, elections and configuration reload with Conclave or etcd. Durations are in seconds."""
 from ._ffi import version as _version
 from ._keys import KeyValue, KeyValues
+from .candidates import AsyncCandidate, Candidate
 from .clients import AsyncClient, Client
 from .configuration import AsyncConfig, Config, Release
 from .connection import Connection as Connection
@@ -19,10 +20,10 @@ from .watches import AsyncWatch, Event, Watch
 __version__ = _version
 
 __all__ = [
-    "AsyncClient", "AsyncConfig", "AsyncDiscovery", "AsyncLeaderView", "AsyncLeadership", "AsyncLease", "AsyncLock",
-    "AsyncMutex", "AsyncRegistration", "AsyncWatch", "AsyncWorkQueue", "Balancer", "Client", "Closed", "Code",
-    "Compare", "Config", "ConnectionState", "DeadlineExceeded", "Delete", "Discovery", "Error", "Event", "Get",
-    "Health", "Instance", "KeyValue", "KeyValues", "Leader", "LeaderView", "Leadership", "Lease", "Lock", "LockHeld",
-    "LockLost", "Mutex", "Operation", "Outcome", "Pick", "Put", "QueueEmpty", "ReadWriteLock", "Registration",
-    "RegistrationState", "Release", "TxnResult", "Watch", "WatchGap", "WorkQueue",
+    "AsyncCandidate", "AsyncClient", "AsyncConfig", "AsyncDiscovery", "AsyncLeaderView", "AsyncLeadership",
+    "AsyncLease", "AsyncLock", "AsyncMutex", "AsyncRegistration", "AsyncWatch", "AsyncWorkQueue", "Balancer",
+    "Candidate", "Client", "Closed", "Code", "Compare", "Config", "ConnectionState", "DeadlineExceeded", "Delete",
+    "Discovery", "Error", "Event", "Get", "Health", "Instance", "KeyValue", "KeyValues", "Leader", "LeaderView",
+    "Leadership", "Lease", "Lock", "LockHeld", "LockLost", "Mutex", "Operation", "Outcome", "Pick", "Put", "QueueEmpty",
+    "ReadWriteLock", "Registration", "RegistrationState", "Release", "TxnResult", "Watch", "WatchGap", "WorkQueue",
 ]

@@ -33,6 +33,7 @@ class Hold(Resource, Delivered):
     _END: ClassVar[str]  # the verb of the function that releases it
     _anchor: _Anchor | None = None
     _managed = False  # a `with` block or a Mutex refers to it for as long as it is in use
+    _yielding = False  # see _ask_to_yield
 
     def __init__(self, pointer: Pointer, client: Connection, name: Any) -> None:
         self._identify(pointer, name)
@@ -48,7 +49,7 @@ class Hold(Resource, Delivered):
     def held(self) -> bool:
         """False once it is lost or released. Reads the clock, so it detects an expiry even directly after a pause."""
         pointer = self._pointer
-        return pointer is not None and self._is_open() and bool(self._function("held")(pointer))
+        return pointer is not None and self._is_open() and not self._yielding and bool(self._function("held")(pointer))
 
     @blocking
     async def wait_lost(self, timeout: float | None = None) -> bool:
@@ -97,6 +98,12 @@ class Hold(Resource, Delivered):
     def _identify(self, pointer: Pointer, name: Any) -> None:
         self.token, self.key = self._function("token")(pointer), to_str(self._function("key")(pointer))
 
+    def _ask_to_yield(self) -> None:
+        """Makes `held` and `wait_lost` report the end, while the key stays until the holder has stopped its work."""
+        self._yielding = True
+        for over in self._over:
+            over.notify()
+
     def _describe(self) -> str:
         return f"{'held' if self.held else 'lost'} token={self.token}"
 
@@ -126,18 +133,20 @@ class Hold(Resource, Delivered):
         if self._anchor:
             self._anchor._release()
         super()._release()
-        for over in self._over:
-            over.notify()
+        self._ask_to_yield()
 
 
 async def acquire[H: Hold](client: Connection, kind: type[H], name: object, recipe: str, arguments: tuple[object, ...],
-                           timeout: float | None) -> H:
-    """`recipe` is the name of the C function, with {} where its variant that does not wait has `try_`."""
+                           timeout: float | None, call: Call | None = None) -> H:
+    """`recipe` is the name of the C function, with {} where its variant that does not wait has `try_`.
+
+    Another thread can end the wait through the stop token of `call`, which must be unused.
+    """
     waits = timeout != 0
     deadline = Deadline(wait_limit(timeout)) if waits else client._deadline(None)
     function = getattr(lib, f"conclave_{recipe.format('' if waits else 'try_')}_start")
     session = await client._session.use(client, deadline)
-    call = Call().start(function, session, *arguments, milliseconds(deadline.left))
+    call = (call or Call()).start(function, session, *arguments, milliseconds(deadline.left))
     await Wait(call)
     if not client._check(call).state.handle:
         raise LockHeld(f"{name} is held or awaited by another caller", Code.DEADLINE_EXCEEDED)

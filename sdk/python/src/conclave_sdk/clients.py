@@ -1,7 +1,7 @@
 """The two entry points, which collect the calls of the other modules."""
-from collections.abc import AsyncIterator, Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 
-from . import configuration, discovery, elections, kv, leases, locks, mutexes, queues, registration, watches
+from . import candidates, configuration, discovery, elections, kv, leases, locks, mutexes, queues, registration, watches
 from ._keys import KeyValues
 from ._native import Data, File
 from ._operations import awaitable, operation_of, run_async
@@ -28,6 +28,7 @@ class Client(Connection):
     lock = locks.lock
     queue = queues.queue
     campaign = elections.campaign
+    candidate = candidates.candidate
     observe = elections.observe
     register = registration.register
     discover = discovery.discover
@@ -76,6 +77,11 @@ class AsyncClient(AsyncResource[Client]):
     register = opening(registration.register, registration.AsyncRegistration)
     discover = opening(discovery.discover, discovery.AsyncDiscovery)
     close = awaitable(Connection.close)
+
+    def candidate(self, name: str, value: Data, *,
+                  lead: Callable[[elections.AsyncLeadership], Awaitable[object]]) -> Opening[candidates.AsyncCandidate]:
+        """Like Client.candidate. `lead` is a coroutine function, and runs in the caller's event loop."""
+        return Opening(candidates.candidate_async(self._inner, name, value, lead))
 
     def config[T](self, prefix: str, *, parse: Callable[[dict[str, str]], T],
                   on_change: Callable[[T], object] | None = None,
