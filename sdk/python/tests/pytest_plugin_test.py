@@ -91,19 +91,34 @@ def test_a_client_from_the_import_fails_the_test_and_sends_nothing(run_pytest, c
         import asyncio, contextlib
         unused, used, awaited = Client(timeout=30), Client(timeout=30), AsyncClient(timeout=30)
         mutex, lock = unused.mutex("locks/a"), used.lock("locks/b")
+        config = used.config("config/", parse=dict)
         @pytest.mark.parametrize("use", [
             lambda: unused.put("k/put", ""), mutex.acquire, lambda: lock.commit(Put("k/commit", "")),
             lambda: used.register("s", "::1", 1), lambda: used.queue("k/queue").get(timeout=0),
-            lambda: asyncio.run(awaited.put("k/async", ""))])
+            lambda: asyncio.run(awaited.put("k/async", "")), lock.close, used.close, lambda: config.value])
         def test_catching_the_error_does_not_help(conclave_server, use):
             with contextlib.suppress(Error):
                 use()
+        @pytest.fixture
+        def cleanup():
+            yield
+            used.put("k/cleanup", "")
+        def test_with_an_earlier_fixture(cleanup, conclave_server):
+            pass
+        wrote = threading.Event()
+        def lead(term):
+            while not term.wait_lost(0.05):
+                term.commit(Put("background", ""))
+                wrote.set()
+        used.candidate("e", "me", lead=lead)
         def test_that_leaves_them_alone(conclave_client):
+            wrote.clear()
+            assert wrote.wait(60)
             conclave_client.put("k/own", repr(used), timeout=30)
         def test_without_the_fixture():
             lock.commit_and_unlock(Put("k/intended", ""))
         """, status=pytest.ExitCode.TESTS_FAILED)
-    assert "8 passed, 6 errors" in output and "test_app.py:5, before the test's own server started" in output, output
+    assert "12 passed, 10 errors" in output and "test_app.py:5, before the test's own server started" in output, output
     assert [kv.key for kv in client.get_prefix("k/")] == ["k/intended"]
 
 

@@ -18,7 +18,7 @@ class Resource:
 
     _pointer: Pointer = None
     _name: object = None  # for repr()
-    _barred: Callable[[], Error] | None = None  # set on a client by testing.py; returns the error of its requests
+    _barred: Callable[[], None] | None = None  # set on a client by testing.py; raises if it must not be used
 
     def __init__(self, pointer: Pointer, parent: Resource | None, name: object, *, keep: bool = False) -> None:
         self._pid, self._parent, self._name = process_id[0], parent, name
@@ -42,6 +42,7 @@ class Resource:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        self._check_not_barred()
         try:
             run(self._end, kind is not None)
         finally:
@@ -69,6 +70,7 @@ class Resource:
 
     def _use(self) -> Pointer:
         """The handle, which stays allocated for as long as the caller refers to it."""
+        self._check_not_barred()
         pointer = self._pointer
         if pointer is None or self._pid != process_id[0]:
             raise self._closed()
@@ -76,11 +78,10 @@ class Resource:
 
     def _check_not_barred(self) -> None:
         if barred := (self if self._parent is None else self._parent)._barred:
-            raise barred()
+            barred()
 
     async def _call(self, function: Any, *arguments: Any) -> Call:
         """Runs a function of conclave_c/nonblocking.h on the handle."""
-        self._check_not_barred()
         call = Call().start(function, self._use(), *arguments)
         await Wait(call)
         return self._check(call)
@@ -127,6 +128,7 @@ class AsyncResource[R: Resource]:
         return self
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        self._inner._check_not_barred()
         await run_async(self._inner._end, kind is not None)
 
     def __repr__(self) -> str:

@@ -111,6 +111,7 @@ class Connection(Resource):
 
         Without a confirmation, it logs a warning; the locks and registrations then expire.
         """
+        self._check_not_barred()
         handles = [self._pointer, self._session]  # first, because another thread may be closing it too
         deadline, self._saved = self._deadline(timeout), None
         if not self._is_open():

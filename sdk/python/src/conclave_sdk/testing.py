@@ -6,6 +6,7 @@ import shutil
 import socket
 import subprocess
 import tempfile
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
@@ -93,14 +94,16 @@ def _reserved_port() -> Iterator[int]:
 
 @contextmanager
 def _earlier_clients_barred() -> Iterator[None]:
-    """Their requests raise Error, and the test fails at its end, because the application may have caught that."""
+    """Using them or their objects raises Error, and the test fails at its end, because the application may have caught that."""
     problems: set[str] = set()
 
-    def refuse(client: Connection) -> Error:
+    def refuse(client: Connection) -> None:
+        if threading.current_thread().name.startswith("conclave-"):  # its background work is not the test's doing
+            return
         problem = (f"the test used the client of {client._name} that was made at {client._made_at}, before the test's "
                    "own server started; make the client when the application starts, not on import")
         problems.add(problem)
-        return Error(problem, Code.FAILED_PRECONDITION, Outcome.NEVER_WORKS)
+        raise Error(problem, Code.FAILED_PRECONDITION, Outcome.NEVER_WORKS)
 
     with pytest.MonkeyPatch.context() as patch:
         for reference in _connections.valuerefs():
@@ -118,7 +121,7 @@ def conclave_server(monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
     During the test, CONCLAVE_ENDPOINTS names this server, so `Client()` connects to it, also in child processes. All
     other `CONCLAVE_*` and `ETCD_*` variables except CONCLAVE_BIN are unset.
 
-    A client that was made earlier belongs to another cluster. It sends none of the test's requests, and the test fails.
+    A client that was made earlier belongs to another cluster. Using it or its objects fails the test.
     """
     program = _find_program()
     for name in list(os.environ):
@@ -133,6 +136,13 @@ def conclave_server(monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
             yield server
         finally:
             server.kill()
+
+
+@pytest.fixture(autouse=True)
+def _conclave_server_first(request: pytest.FixtureRequest) -> None:
+    """Otherwise the test's other fixtures could use another cluster before the server starts, or after it has ended."""
+    if "conclave_server" in request.fixturenames:
+        request.getfixturevalue("conclave_server")
 
 
 @pytest.fixture
