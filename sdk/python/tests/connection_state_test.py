@@ -75,11 +75,21 @@ def test_a_forked_child_gets_the_states_of_its_own_connection(run_python):
         def mine():
             return changes.setdefault(os.getpid(), queue.SimpleQueue())
         client = Client(timeout=30, on_state=lambda state, _: mine().put(state.name))
-        print(mine().get(timeout=60), client.state.name)
+        print(mine().get(timeout=60))
         if os.fork() == 0:
-            print(client.state.name)
-            client.put("k", "v")
-            print(mine().get(timeout=60))
+            client.state
+            print(mine().get(timeout=60), client.state.name)
             os._exit(0)
         os.wait()
-        """).stdout == "CONNECTED CONNECTED\nCONNECTING\nCONNECTED\n"
+        """).stdout == "CONNECTED\nCONNECTED CONNECTED\n"
+
+
+def test_a_readiness_probe_needs_no_other_call_also_if_the_cluster_starts_later(server):
+    with Client() as client:
+        eventually(lambda: client.state is ConnectionState.CONNECTED, 60, "the client is connected")
+    server.kill()
+    with Client(timeout=0.1) as early:
+        assert early.state is ConnectionState.CONNECTING
+        eventually(lambda: early._first_contact.failed, 60, "its first request has failed")
+        server.start()
+        eventually(lambda: early.state is ConnectionState.CONNECTED, 60, "the client is connected")

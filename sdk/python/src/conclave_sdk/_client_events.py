@@ -8,10 +8,12 @@ from collections.abc import Callable
 from queue import SimpleQueue
 
 from ._calls import Call
+from ._durations import Deadline
 from ._native import Pointer, ffi, lib
 from ._relay import Relay, notify
 from ._reports import logger
 
+_LISTENER_NAME = "conclave-state"
 _relays: dict[int, Relay] = {}  # by process
 _listeners: dict[int, StateListener] = {}
 _numbers = itertools.count(1)
@@ -24,7 +26,7 @@ class StateListener:
         self._number = next(_numbers)
         self.user: Pointer = ffi.cast("void *", self._number)  # for conclave_relay_state
         self.changes: SimpleQueue[tuple[int, str]] = SimpleQueue()
-        threading.Thread(target=self._serve, args=(callback,), name="conclave-state", daemon=True).start()
+        threading.Thread(target=self._serve, args=(callback,), name=_LISTENER_NAME, daemon=True).start()
         _listeners[self._number] = self
 
     def close(self) -> None:
@@ -64,8 +66,12 @@ def receive_client_events() -> None:
     lib.conclave_relay_serve_clients(_relays[pid].pointer)
 
 
-def flush_log() -> None:
-    """Delivers the remaining lines, and drops all later ones."""
+def flush_client_events() -> None:
+    """Gives the remaining lines and states a moment to arrive, and drops all later ones."""
+    deadline = Deadline(1)
+    for thread in threading.enumerate():
+        if thread.name == _LISTENER_NAME:
+            thread.join(deadline.left)
     if relay := _relays.get(os.getpid()):
         relay.stop()
         relay.thread.join(1)

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from ._calls import Call, Wait, on_thread
-from ._client_events import StateListener, flush_log, receive_client_events
+from ._client_events import StateListener, flush_client_events, receive_client_events
 from ._durations import Deadline, milliseconds, ttl_of
 from ._native import File, Pointer, create, invoke, lib, options
 from ._operations import blocking, operation_of
@@ -74,7 +74,7 @@ class Connection(Resource):
         locks of a crashed process are released after `session_ttl` seconds.
 
         `on_state` gets each new `state` and its reason, on a thread of its own, and CLOSED last. It may miss a short
-        change. With it, the client contacts the cluster at once, and otherwise with its first call.
+        change. With it, the client connects at once, or in a forked child with its first use, and must be closed.
         """
         if timeout <= 0:
             raise ValueError("timeout must be positive")
@@ -100,10 +100,12 @@ class Connection(Resource):
 
     @property
     def state(self) -> ConnectionState:
-        """The state of the connection. It is read from memory, and does not count as a use of the client."""
+        """The state of the connection, from memory. Reading it makes an unused client connect in the background."""
+        if self._saved is not None:  # any request will do; this one needs no permission
+            self._first_contact = Call().start(lib.conclave_lease_time_to_live_start, self._use(), 1, -1)
         if (pointer := self._pointer) is not None and self._is_open():
             return ConnectionState(lib.conclave_client_state(pointer))
-        return ConnectionState.CLOSED if self._saved is None else ConnectionState.CONNECTING
+        return ConnectionState.CLOSED
 
     @blocking
     async def close(self, timeout: float | None = None) -> None:
@@ -206,4 +208,4 @@ def _close_all() -> None:
     for reference in _connections.valuerefs():
         if connection := reference():
             connection.close(_EXIT_TIMEOUT)
-    flush_log()
+    flush_client_events()
