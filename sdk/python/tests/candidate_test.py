@@ -75,7 +75,7 @@ def test_a_waiting_candidate_leaves_the_queue_and_never_leads(client, other, clo
         eventually(lambda: keys(other) == ["leader", "waiter"], 60, "it campaigns")
         (candidate if closed == "candidate" else client).close()
         eventually(lambda: keys(other) == ["leader"], 60, "it has left")
-    eventually(lambda: "conclave-lead" not in [thread.name for thread in threading.enumerate()], 60, "its thread ends")
+    eventually(threads_have_ended, 60, "its thread ends")
     assert terms.empty()
 
 
@@ -125,7 +125,51 @@ def test_a_coroutine_leads_in_the_loop_of_its_caller(async_client, other):
     asyncio.run(main())
 
 
-def test_bad_arguments_raise_at_once(client):
+def threads_have_ended():
+    return "conclave-lead" not in [thread.name for thread in threading.enumerate()]
+
+
+def test_a_coroutine_may_close_its_own_candidate(async_client, caplog):
+    async def main():
+        own, closed = asyncio.Queue(), asyncio.Event()
+
+        async def lead(_):
+            await (await own.get()).close()
+            closed.set()
+
+        own.put_nowait(await async_client.candidate("e", "me", lead=lead))
+        await asyncio.wait_for(closed.wait(), 120)
+
+    asyncio.run(main())
+    assert "has not resigned" not in caplog.text
+
+
+def test_a_candidate_ends_with_its_event_loop(async_client, other, caplog):
+    async def main():
+        began = asyncio.Event()
+
+        async def lead(term):
+            began.set()
+            await term.wait_lost()
+
+        await async_client.candidate("e", "me", lead=lead)
+        await asyncio.wait_for(began.wait(), 60)
+
+    asyncio.run(main())
+    eventually(threads_have_ended, 60, "its thread ends")
+    assert keys(other) == [] and "its event loop has ended" in caplog.text
+
+
+def test_a_candidate_that_is_closed_in_an_outage_leaves_no_thread(client, server, caplog):
+    server.kill()
+    with client.candidate("e", "me", lead=print):
+        eventually(lambda: "election e: " in caplog.text, 60, "the outage is logged")
+    eventually(threads_have_ended, 60, "its thread ends")
+
+
+def test_bad_arguments_raise_at_once(client, async_client):
+    with pytest.raises(TypeError, match="lead must be a coroutine function"):
+        asyncio.run(async_client.candidate("e", "me", lead=print))
     with pytest.raises(ValueError, match="name of an election is empty"):
         client.candidate("", "me", lead=print)
     with pytest.raises(TypeError, match="value must be str or bytes"):
