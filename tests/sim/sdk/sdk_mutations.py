@@ -53,7 +53,7 @@ TABLE = [
         (SRC + "lock/grant_proof.cc", ">= marked_->limit", "< 0"),
     ]),
     Mutation("earlier_names_not_confirmed", "a MultiMutex is granted without a name that it lost while it waited", SCENARIOS, [
-        (SRC + "lock/claim.cc", "  if (holds.size() == 1 || BootClock::now() < confirm_after) co_return",
+        (SRC + "lock/claimant.cc", "  if (holds.size() == 1 || BootClock::now() < confirm_after) co_return",
          "  if (!holds.empty() || BootClock::now() < confirm_after) co_return"),
     ]),
     Mutation("only_first_name_watched", "a MultiLock does not report the deletion of its later keys in time", SCENARIOS, [
@@ -75,7 +75,7 @@ TABLE = [
          "json_request(method::kLeaseKeepAlive, lease_body(lease_), Effect::kOnce),"),
     ]),
     Mutation("no_requeue_after_reopening", "a waiter fails with the lease of a session that reopens", SDK, [
-        (SRC + "lock/claim.cc", "    if (holds || ((*session)->held() && !source->requeues_after(holds.error()))) break;",
+        (SRC + "lock/claimant.cc", "    if (holds || ((*session)->held() && !source->requeues_after(holds.error()))) break;",
          "    break;"),
     ]),
     # --- Queues, counters and barriers

@@ -5,7 +5,7 @@
 #include "client/calls/drivers.h"
 #include "conclave/nonblocking.h"
 #include "election/leadership.h"
-#include "lock/claim.h"
+#include "lock/claimant.h"
 #include "lock/held_keys.h"
 
 namespace conclave {
@@ -46,8 +46,8 @@ void nonblocking::resign(Leadership& leadership, const CallOptions& call, Comple
   start(Access::impl(leadership).core(), Access::impl(leadership).held->release(call), std::move(done));
 }
 
-class Election::Impl : public internal::Claim {
-  using Claim::Claim;
+class Election::Impl : public internal::Claimant {
+  using Claimant::Claimant;
 };
 
 Election::Election(const Session& session, std::string name)

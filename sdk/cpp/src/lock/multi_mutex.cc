@@ -5,7 +5,7 @@
 
 #include "client/calls/drivers.h"
 #include "conclave/nonblocking.h"
-#include "lock/claim.h"
+#include "lock/claimant.h"
 #include "lock/contenders.h"
 #include "lock/held_keys.h"
 
@@ -80,8 +80,8 @@ void nonblocking::unlock(MultiLock& lock, const CallOptions& call, Completion<vo
   start(Access::impl(lock).core(), Access::impl(lock).held->release(call), std::move(done));
 }
 
-class MultiMutex::Impl : public internal::Claim {
-  using Claim::Claim;
+class MultiMutex::Impl : public internal::Claimant {
+  using Claimant::Claimant;
 };
 
 MultiMutex::MultiMutex(const Session& session, std::vector<std::string> names)

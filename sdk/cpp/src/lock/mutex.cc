@@ -7,14 +7,14 @@
 #include "conclave/nonblocking.h"
 #include "conclave/semaphore.h"
 #include "conclave/shared_mutex.h"
-#include "lock/claim.h"
+#include "lock/claimant.h"
 #include "lock/held_keys.h"
 
 namespace conclave {
 inline namespace v1 {
 
 using internal::Access;
-using internal::Claim;
+using internal::Claimant;
 using internal::HoldKind;
 using internal::LockSpec;
 
@@ -22,12 +22,12 @@ class Lock::Impl : public internal::HeldHandle {
   using HeldHandle::HeldHandle;
 };
 
-class Mutex::Impl : public Claim {
-  using Claim::Claim;
+class Mutex::Impl : public Claimant {
+  using Claimant::Claimant;
 };
 
-class Semaphore::Impl : public Claim {
-  using Claim::Claim;
+class Semaphore::Impl : public Claimant {
+  using Claimant::Claimant;
 };
 
 class SharedMutex::Impl {
@@ -36,25 +36,25 @@ class SharedMutex::Impl {
       : writer(session, LockSpec{.name = name, .kind = HoldKind::kWriteLock}),
         reader(session, LockSpec{.name = name, .kind = HoldKind::kReadLock}) {}
 
-  const Claim writer;
-  const Claim reader;
+  const Claimant writer;
+  const Claimant reader;
 };
 
 namespace {
 
-Result<Lock> wait_for_lock(const Claim& claim, const CallOptions& call) {
+Result<Lock> wait_for_lock(const Claimant& claim, const CallOptions& call) {
   return block(claim.core(), claim.acquire<Lock>(call));
 }
 
-Result<std::optional<Lock>> try_for_lock(const Claim& claim, const CallOptions& call) {
+Result<std::optional<Lock>> try_for_lock(const Claimant& claim, const CallOptions& call) {
   return block(claim.core(), claim.try_acquire<Lock>(call));
 }
 
-void start_lock(const Claim& claim, const CallOptions& call, Completion<Lock> done) {
+void start_lock(const Claimant& claim, const CallOptions& call, Completion<Lock> done) {
   start(claim.core(), claim.acquire<Lock>(call), std::move(done));
 }
 
-void start_try_lock(const Claim& claim, const CallOptions& call, Completion<std::optional<Lock>> done) {
+void start_try_lock(const Claimant& claim, const CallOptions& call, Completion<std::optional<Lock>> done) {
   start(claim.core(), claim.try_acquire<Lock>(call), std::move(done));
 }
 

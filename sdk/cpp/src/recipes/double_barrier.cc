@@ -6,7 +6,7 @@
 #include "conclave/barrier.h"
 #include "conclave/nonblocking.h"
 #include "lock/acquisition.h"
-#include "lock/claim.h"
+#include "lock/claimant.h"
 #include "lock/ownership.h"
 #include "recipes/barrier_entry.h"
 #include "watch/changes.h"

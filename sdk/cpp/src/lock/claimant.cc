@@ -1,4 +1,4 @@
-#include "lock/claim.h"
+#include "lock/claimant.h"
 
 #include <utility>
 
@@ -65,22 +65,22 @@ Task<Result<std::shared_ptr<SessionCore>>> live_session(const SessionSource& sou
   co_return session;
 }
 
-Claim::Claim(const Session& session, Result<std::vector<LockSpec>> specs)
+Claimant::Claimant(const Session& session, Result<std::vector<LockSpec>> specs)
     : handle_(Access::handle(session)),
       source_(Access::source(session)),
       lifetime_(Access::lifetime(session)),
       specs_(std::move(specs)) {}
 
-Claim::Claim(const Session& session, LockSpec spec) : Claim(session, checked(std::move(spec))) {}
+Claimant::Claimant(const Session& session, LockSpec spec) : Claimant(session, checked(std::move(spec))) {}
 
-Task<Result<Holds>> Claim::holds(Mode mode, Limit limit, std::string value) const {
+Task<Result<Holds>> Claimant::holds(Mode mode, Limit limit, std::string value) const {
   auto specs = specs_;
   if (specs) specs->front().value = std::move(value);
   return run(source_, std::move(specs), mode, std::move(limit));
 }
 
-Task<Result<Holds>> Claim::run(std::shared_ptr<SessionSource> source, Result<std::vector<LockSpec>> specs, Mode mode,
-                               Limit limit) {
+Task<Result<Holds>> Claimant::run(std::shared_ptr<SessionSource> source, Result<std::vector<LockSpec>> specs, Mode mode,
+                                  Limit limit) {
   if (!specs) co_return fail(std::move(specs.error()));
   const LockSpec& first = specs->front();
   const Driver driver = co_await current_driver();
@@ -105,8 +105,8 @@ Task<Result<Holds>> Claim::run(std::shared_ptr<SessionSource> source, Result<std
   co_return std::move(holds);
 }
 
-Task<Result<Holds>> Claim::on_lease(std::shared_ptr<SessionCore> session, const std::vector<LockSpec>& specs, Mode mode,
-                                    Limit limit) {
+Task<Result<Holds>> Claimant::on_lease(std::shared_ptr<SessionCore> session, const std::vector<LockSpec>& specs,
+                                       Mode mode, Limit limit) {
   Holds holds;
   TimePoint confirm_after = kNever;
   for (const LockSpec& spec : specs) {
@@ -129,7 +129,7 @@ Task<Result<Holds>> Claim::on_lease(std::shared_ptr<SessionCore> session, const 
   co_return fail(std::move(error));
 }
 
-Result<std::vector<KeyValue>> Claim::read_queue(const CallOptions& call, std::int64_t limit) const {
+Result<std::vector<KeyValue>> Claimant::read_queue(const CallOptions& call, std::int64_t limit) const {
   if (!specs_) return fail(specs_.error());
   if (core().closed()) return fail(core().why_closed());
   const LockSpec& spec = specs_->front();
@@ -147,7 +147,7 @@ Result<std::vector<KeyValue>> Claim::read_queue(const CallOptions& call, std::in
   return std::move(keys);
 }
 
-Result<std::vector<Contender>> Claim::contenders(const CallOptions& call) const {
+Result<std::vector<Contender>> Claimant::contenders(const CallOptions& call) const {
   auto keys = read_queue(call, 0);
   if (!keys) return fail(std::move(keys.error()));
   const LockSpec& spec = specs_->front();

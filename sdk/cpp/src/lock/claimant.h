@@ -25,11 +25,11 @@ Task<Result<std::shared_ptr<SessionCore>>> live_session(const SessionSource& sou
 
 // If the session reopens, an acquisition starts again on the new lease. Its tasks keep neither this object nor the
 // client alive. Thread-safe.
-class Claim {
+class Claimant {
  public:
   // The names are acquired in the order of `specs`, which is not empty unless it is an error.
-  Claim(const Session& session, Result<std::vector<LockSpec>> specs);
-  Claim(const Session& session, LockSpec spec);
+  Claimant(const Session& session, Result<std::vector<LockSpec>> specs);
+  Claimant(const Session& session, LockSpec spec);
 
   Core& core() const { return *handle_->core(); }
 
