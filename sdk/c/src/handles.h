@@ -1,6 +1,7 @@
 // The handles that more than one file sees.
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -23,6 +24,7 @@ struct conclave_client {
 struct conclave_session {
   conclave_client client;
   conclave::Session session;
+  std::optional<std::chrono::milliseconds> max_hold = std::nullopt;
 };
 
 // The keys and what points into them. It does not move: `views` would stay behind.
@@ -61,6 +63,8 @@ std::unique_ptr<conclave_kv_result> result_of(PutResult stored);
 std::unique_ptr<conclave_kv_result> result_of(DeleteResult gone);
 
 conclave_txn_result* new_txn_result(TxnResult done);
+
+LockOptions lock_options_of(const conclave_session& session, std::int64_t timeout_ms, const conclave_stop* stop);
 
 conclave_lock* new_lock(Lock lock);
 

@@ -32,12 +32,13 @@ conclave::Result<MultiMutex> multi_mutex_of(const conclave_session& session, con
 
 template <class Acquire>
 conclave_code lock_all(Acquire acquire, conclave_session* session, const conclave_str* names, size_t count,
-                       const conclave::CallOptions& call, conclave_multi_lock** lock, conclave_error* error) {
+                       int64_t timeout_ms, const conclave_stop* stop, conclave_multi_lock** lock,
+                       conclave_error* error) {
   if (lock != nullptr) *lock = nullptr;
   return guarded({{"session", session}, {"lock", lock}}, error, [&]() -> Status {
     auto mutex = multi_mutex_of(*session, names, count);
     if (!mutex) return fail(std::move(mutex.error()));
-    auto acquired = ((*mutex).*acquire)(call);
+    auto acquired = ((*mutex).*acquire)(lock_options_of(*session, timeout_ms, stop));
     if (!acquired) return fail(std::move(acquired.error()));
     *lock = wrapped(new_multi_lock, std::move(*acquired));
     return {};
@@ -49,13 +50,13 @@ conclave_code lock_all(Acquire acquire, conclave_session* session, const conclav
 conclave_code conclave_multi_mutex_lock(conclave_session* session, const conclave_str* names, size_t names_count,
                                         int64_t timeout_ms, conclave_stop* stop, conclave_multi_lock** lock,
                                         conclave_error* error) {
-  return lock_all(&MultiMutex::lock, session, names, names_count, call_of(timeout_ms, stop), lock, error);
+  return lock_all(&MultiMutex::lock, session, names, names_count, timeout_ms, stop, lock, error);
 }
 
 conclave_code conclave_multi_mutex_try_lock(conclave_session* session, const conclave_str* names, size_t names_count,
                                             int64_t timeout_ms, conclave_stop* stop, conclave_multi_lock** lock,
                                             conclave_error* error) {
-  return lock_all(&MultiMutex::try_lock, session, names, names_count, call_of(timeout_ms, stop), lock, error);
+  return lock_all(&MultiMutex::try_lock, session, names, names_count, timeout_ms, stop, lock, error);
 }
 
 int64_t conclave_multi_lock_token(const conclave_multi_lock* lock, conclave_str name) {
@@ -91,7 +92,8 @@ conclave_code conclave_multi_mutex_lock_start(conclave_session* session, const c
   return start({{"session", session}}, done, error, [&]() -> Status {
     auto mutex = multi_mutex_of(*session, names, names_count);
     if (!mutex) return fail(std::move(mutex.error()));
-    conclave::nonblocking::lock(*mutex, call_of(timeout_ms, stop), handler(done, user, new_multi_lock));
+    conclave::nonblocking::lock(*mutex, lock_options_of(*session, timeout_ms, stop),
+                                handler(done, user, new_multi_lock));
     return {};
   });
 }
@@ -102,7 +104,8 @@ conclave_code conclave_multi_mutex_try_lock_start(conclave_session* session, con
   return start({{"session", session}}, done, error, [&]() -> Status {
     auto mutex = multi_mutex_of(*session, names, names_count);
     if (!mutex) return fail(std::move(mutex.error()));
-    conclave::nonblocking::try_lock(*mutex, call_of(timeout_ms, stop), handler(done, user, new_multi_lock));
+    conclave::nonblocking::try_lock(*mutex, lock_options_of(*session, timeout_ms, stop),
+                                    handler(done, user, new_multi_lock));
     return {};
   });
 }

@@ -20,14 +20,16 @@ conclave_lock* conclave::c::new_lock(Lock lock) { return new conclave_lock(std::
 
 conclave_code conclave_mutex_lock(conclave_session* session, conclave_str name, int64_t timeout_ms, conclave_stop* stop,
                                   conclave_lock** lock, conclave_error* error) {
-  return locked(session, lock, error,
-                [&] { return conclave::Mutex(session->session, text(name)).lock(call_of(timeout_ms, stop)); });
+  return locked(session, lock, error, [&] {
+    return conclave::Mutex(session->session, text(name)).lock(lock_options_of(*session, timeout_ms, stop));
+  });
 }
 
 conclave_code conclave_mutex_try_lock(conclave_session* session, conclave_str name, int64_t timeout_ms,
                                       conclave_stop* stop, conclave_lock** lock, conclave_error* error) {
-  return locked(session, lock, error,
-                [&] { return conclave::Mutex(session->session, text(name)).try_lock(call_of(timeout_ms, stop)); });
+  return locked(session, lock, error, [&] {
+    return conclave::Mutex(session->session, text(name)).try_lock(lock_options_of(*session, timeout_ms, stop));
+  });
 }
 
 int64_t conclave_lock_token(const conclave_lock* lock) { return lock != nullptr ? number(lock->lock.token()) : 0; }
@@ -61,8 +63,8 @@ conclave_code conclave_mutex_lock_start(conclave_session* session, conclave_str 
                                         conclave_stop* stop, conclave_lock_done done, void* user,
                                         conclave_error* error) {
   return start({{"session", session}}, done, error, [&] {
-    conclave::nonblocking::lock(conclave::Mutex(session->session, text(name)), call_of(timeout_ms, stop),
-                                handler(done, user, new_lock));
+    conclave::nonblocking::lock(conclave::Mutex(session->session, text(name)),
+                                lock_options_of(*session, timeout_ms, stop), handler(done, user, new_lock));
   });
 }
 
@@ -70,8 +72,8 @@ conclave_code conclave_mutex_try_lock_start(conclave_session* session, conclave_
                                             conclave_stop* stop, conclave_lock_done done, void* user,
                                             conclave_error* error) {
   return start({{"session", session}}, done, error, [&] {
-    conclave::nonblocking::try_lock(conclave::Mutex(session->session, text(name)), call_of(timeout_ms, stop),
-                                    handler(done, user, new_lock));
+    conclave::nonblocking::try_lock(conclave::Mutex(session->session, text(name)),
+                                    lock_options_of(*session, timeout_ms, stop), handler(done, user, new_lock));
   });
 }
 

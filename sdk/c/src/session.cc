@@ -42,6 +42,23 @@ conclave_code conclave_session_open(conclave_client* client, const conclave_sess
   });
 }
 
+conclave_code conclave_session_with_max_hold(const conclave_session* session, int64_t max_hold_ms,
+                                             conclave_session** bounded, conclave_error* error) {
+  if (bounded != nullptr) *bounded = nullptr;
+  return guarded({{"session", session}, {"bounded", bounded}}, error, [&]() -> Status {
+    if (max_hold_ms <= 0) return fail(conclave::Code::kInvalidArgument, "max_hold_ms: must be positive");
+    *bounded = new conclave_session{session->client, session->session, std::chrono::milliseconds(max_hold_ms)};
+    return {};
+  });
+}
+
+conclave::LockOptions conclave::c::lock_options_of(const conclave_session& session, std::int64_t timeout_ms,
+                                                   const conclave_stop* stop) {
+  LockOptions options = call_of(timeout_ms, stop);
+  options.max_hold = session.max_hold;
+  return options;
+}
+
 int conclave_session_held(const conclave_session* session) { return session != nullptr && session->session.held(); }
 conclave_session_state_code conclave_session_state(const conclave_session* session) {
   return session != nullptr ? static_cast<conclave_session_state_code>(session->session.state())

@@ -35,6 +35,11 @@ typedef struct conclave_session_options {
 // Waits until the lease is granted.
 CONCLAVE_API conclave_code conclave_session_open(conclave_client* client, const conclave_session_options* options,
                                                  conclave_session** session, conclave_error* error);
+// Returns a second handle of the same session, whose locks, permits and claims end `max_hold_ms` after their grant, so
+// that a thread that hangs cannot keep them. They are then lost and released, and their commits return
+// CONCLAVE_ABORTED. The session counts as freed once both handles are.
+CONCLAVE_API conclave_code conclave_session_with_max_hold(const conclave_session* session, int64_t max_hold_ms,
+                                                          conclave_session** bounded, conclave_error* error);
 CONCLAVE_API int conclave_session_held(const conclave_session* session);  // reads the clock: exact
 CONCLAVE_API conclave_session_state_code conclave_session_state(const conclave_session* session);
 CONCLAVE_API int64_t conclave_session_lease(const conclave_session* session);

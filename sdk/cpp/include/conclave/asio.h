@@ -53,8 +53,8 @@ namespace internal::asio {
 inline namespace CONCLAVE_ASIO_ABI {
 
 template <class Options>
-CallOptions& call_of(Options& options) {
-  if constexpr (std::same_as<Options, CallOptions>) {
+auto& call_of(Options& options) {
+  if constexpr (std::same_as<Options, CallOptions> || std::same_as<Options, LockOptions>) {
     return options;
   } else {
     return options.call;
@@ -105,7 +105,8 @@ class Form<T(Object, Parameters...), OptionsParameter> {
   requires(kOptional && !std::same_as<Options, Call>) auto operator()(Object object, Parameters... arguments,
                                                                       const Call& call, Token&& token) const {
     Options options;
-    options.call = call;
+    call_of(options).timeout = call.timeout;
+    call_of(options).stop = call.stop;
     return (*this)(object, std::move(arguments)..., options, std::forward<Token>(token));
   }
 
@@ -168,6 +169,9 @@ class Form<T(Object, Parameters...), OptionsParameter> {
   Function function_;
 };
 
+template <class Signature>
+using LockForm = Form<Signature, const LockOptions&>;
+
 template <class... Forms>
 struct Overloads : Forms... {
   using Forms::operator()...;
@@ -198,6 +202,7 @@ class AnyInformer {
 namespace asio {
 
 using internal::asio::Form;
+using internal::asio::LockForm;
 using internal::asio::Overloads;
 
 // NOLINTBEGIN(readability-identifier-naming): these objects are called like functions.
@@ -236,20 +241,21 @@ inline constexpr auto close = Form<void(Session&)>(nonblocking::close);
 
 // Waits for an exclusive lock. The handler owns it, and releases it in the background by dropping it.
 inline constexpr auto lock =
-    Overloads{Form<Lock(const Mutex&)>(nonblocking::lock), Form<Lock(const SharedMutex&)>(nonblocking::lock),
-              Form<MultiLock(const MultiMutex&)>(nonblocking::lock)};
+    Overloads{LockForm<Lock(const Mutex&)>(nonblocking::lock), LockForm<Lock(const SharedMutex&)>(nonblocking::lock),
+              LockForm<MultiLock(const MultiMutex&)>(nonblocking::lock)};
 // Waits for a read lock. The handler owns it.
-inline constexpr auto lock_shared = Form<Lock(const SharedMutex&)>(nonblocking::lock_shared);
+inline constexpr auto lock_shared = LockForm<Lock(const SharedMutex&)>(nonblocking::lock_shared);
 // Waits for a permit. The handler owns it.
-inline constexpr auto acquire = Form<Lock(const Semaphore&)>(nonblocking::acquire);
+inline constexpr auto acquire = LockForm<Lock(const Semaphore&)>(nonblocking::acquire);
 // Takes an exclusive lock if that needs no waiting. The handler owns it, or gets nothing.
-inline constexpr auto try_lock = Overloads{Form<std::optional<Lock>(const Mutex&)>(nonblocking::try_lock),
-                                           Form<std::optional<Lock>(const SharedMutex&)>(nonblocking::try_lock),
-                                           Form<std::optional<MultiLock>(const MultiMutex&)>(nonblocking::try_lock)};
+inline constexpr auto try_lock =
+    Overloads{LockForm<std::optional<Lock>(const Mutex&)>(nonblocking::try_lock),
+              LockForm<std::optional<Lock>(const SharedMutex&)>(nonblocking::try_lock),
+              LockForm<std::optional<MultiLock>(const MultiMutex&)>(nonblocking::try_lock)};
 // Takes a read lock if that needs no waiting. The handler owns it, or gets nothing.
-inline constexpr auto try_lock_shared = Form<std::optional<Lock>(const SharedMutex&)>(nonblocking::try_lock_shared);
+inline constexpr auto try_lock_shared = LockForm<std::optional<Lock>(const SharedMutex&)>(nonblocking::try_lock_shared);
 // Takes a permit if that needs no waiting. The handler owns it, or gets nothing.
-inline constexpr auto try_acquire = Form<std::optional<Lock>(const Semaphore&)>(nonblocking::try_acquire);
+inline constexpr auto try_acquire = LockForm<std::optional<Lock>(const Semaphore&)>(nonblocking::try_acquire);
 // Runs a transaction and releases the lock in one step.
 inline constexpr auto commit_and_unlock = Overloads{Form<TxnResult(Lock&, Txn)>(nonblocking::commit_and_unlock),
                                                     Form<TxnResult(MultiLock&, Txn)>(nonblocking::commit_and_unlock)};

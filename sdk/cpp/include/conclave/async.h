@@ -32,13 +32,13 @@ std::future<Result<DeleteResult>> remove_async(const Client& client, std::string
                                                const DeleteOptions& options = {});
 std::future<Result<TxnResult>> commit_async(const Client& client, const Txn& txn, const CallOptions& call = {});
 
-// Locks, with the order, options and errors of the blocking calls. `call.stop` cancels the wait; discarding the future
-// does not, but the lock is then released as soon as it is granted. The Mutex, SharedMutex or Semaphore need not
+// Locks, with the order, options and errors of the blocking calls. `options.stop` cancels the wait; discarding the
+// future does not, but the lock is then released as soon as it is granted. The Mutex, SharedMutex or Semaphore need not
 // outlive the call. A session has at most 32,768 pending acquisitions; more fail with kResourceExhausted.
-std::future<Result<Lock>> lock_async(const Mutex& mutex, const CallOptions& call = {});
-std::future<Result<Lock>> lock_async(const SharedMutex& mutex, const CallOptions& call = {});
-std::future<Result<Lock>> lock_shared_async(const SharedMutex& mutex, const CallOptions& call = {});
-std::future<Result<Lock>> acquire_async(const Semaphore& semaphore, const CallOptions& call = {});
+std::future<Result<Lock>> lock_async(const Mutex& mutex, const LockOptions& options = {});
+std::future<Result<Lock>> lock_async(const SharedMutex& mutex, const LockOptions& options = {});
+std::future<Result<Lock>> lock_shared_async(const SharedMutex& mutex, const LockOptions& options = {});
+std::future<Result<Lock>> acquire_async(const Semaphore& semaphore, const LockOptions& options = {});
 
 }  // namespace v1
 }  // namespace conclave

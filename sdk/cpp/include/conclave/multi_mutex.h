@@ -72,13 +72,13 @@ class MultiMutex {
   MultiMutex(const Session& session, std::vector<std::string> names);
   MultiMutex(Session&&, std::vector<std::string>) = delete;  // a temporary session would end at once
 
-  // Waits until it has all locks, without limit unless `call` sets one. The timeout covers all of them. While it waits
-  // for one name, it holds the earlier ones. After an error it holds none; they are released in the background. The
-  // errors are those of Mutex::lock.
-  Result<MultiLock> lock(CallOptions call = {}) const;
+  // Waits until it has all locks, without limit unless `options` has one. The timeout covers all of them. While it
+  // waits for one name, it holds the earlier ones. After an error it holds none; they are released in the background.
+  // The errors are those of Mutex::lock.
+  Result<MultiLock> lock(LockOptions options = {}) const;
 
   // Returns all locks if none is held or awaited, and nothing otherwise.
-  Result<std::optional<MultiLock>> try_lock(CallOptions call = {}) const;
+  Result<std::optional<MultiLock>> try_lock(LockOptions options = {}) const;
 
  private:
   friend struct internal::Access;

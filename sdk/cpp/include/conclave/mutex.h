@@ -72,15 +72,15 @@ class Mutex {
   Mutex(const Session& session, std::string name);
   Mutex(Session&&, std::string) = delete;  // a temporary session would end at once
 
-  // Waits its turn, without limit unless `call` sets one; ends early with kAborted when the session is lost, unless it
-  // has `reopen`: the wait then continues on the new lease. Threads of one session queue too, first come first served;
-  // not re-entrant. kFailedPrecondition: another program uses a name below this one (`a` and `a/b`), or a data key is
-  // stored below it. A timeout names the holder.
-  Result<Lock> lock(CallOptions call = {}) const;
+  // Waits its turn, without limit unless `options` has one; ends early with kAborted when the session is lost, unless
+  // it has `reopen`: the wait then continues on the new lease. Threads of one session queue too, first come first
+  // served; not re-entrant. kFailedPrecondition: another program uses a name below this one (`a` and `a/b`), or a data
+  // key is stored below it. A timeout names the holder.
+  Result<Lock> lock(LockOptions options = {}) const;
 
   // The lock if nobody holds or awaits it, nothing otherwise. First waits for unlocks that this client is still
   // completing in the background.
-  Result<std::optional<Lock>> try_lock(CallOptions call = {}) const;
+  Result<std::optional<Lock>> try_lock(LockOptions options = {}) const;
 
   // Holders and waiters in the order of arrival (a linearizable read). Callers that share a session appear once: they
   // queue inside their process.

@@ -90,18 +90,18 @@ void open_session(const Client& client, SessionOptions options, Completion<Sessi
 void close(Session& session, const CallOptions& call, Completion<void> done);
 
 // Waits for a lock or permit. `done` owns it, and releases it in the background by dropping it.
-void lock(const Mutex& mutex, const CallOptions& call, Completion<Lock> done);
-void lock(const SharedMutex& mutex, const CallOptions& call, Completion<Lock> done);
-void lock(const MultiMutex& mutex, const CallOptions& call, Completion<MultiLock> done);
-void lock_shared(const SharedMutex& mutex, const CallOptions& call, Completion<Lock> done);
-void acquire(const Semaphore& semaphore, const CallOptions& call, Completion<Lock> done);
+void lock(const Mutex& mutex, const LockOptions& options, Completion<Lock> done);
+void lock(const SharedMutex& mutex, const LockOptions& options, Completion<Lock> done);
+void lock(const MultiMutex& mutex, const LockOptions& options, Completion<MultiLock> done);
+void lock_shared(const SharedMutex& mutex, const LockOptions& options, Completion<Lock> done);
+void acquire(const Semaphore& semaphore, const LockOptions& options, Completion<Lock> done);
 
 // Takes a lock or permit if that needs no waiting. `done` owns it, or gets nothing.
-void try_lock(const Mutex& mutex, const CallOptions& call, Completion<std::optional<Lock>> done);
-void try_lock(const SharedMutex& mutex, const CallOptions& call, Completion<std::optional<Lock>> done);
-void try_lock(const MultiMutex& mutex, const CallOptions& call, Completion<std::optional<MultiLock>> done);
-void try_lock_shared(const SharedMutex& mutex, const CallOptions& call, Completion<std::optional<Lock>> done);
-void try_acquire(const Semaphore& semaphore, const CallOptions& call, Completion<std::optional<Lock>> done);
+void try_lock(const Mutex& mutex, const LockOptions& options, Completion<std::optional<Lock>> done);
+void try_lock(const SharedMutex& mutex, const LockOptions& options, Completion<std::optional<Lock>> done);
+void try_lock(const MultiMutex& mutex, const LockOptions& options, Completion<std::optional<MultiLock>> done);
+void try_lock_shared(const SharedMutex& mutex, const LockOptions& options, Completion<std::optional<Lock>> done);
+void try_acquire(const Semaphore& semaphore, const LockOptions& options, Completion<std::optional<Lock>> done);
 
 // Runs `txn` exactly once, and only while the lock or leadership is held. Otherwise `done` gets kAborted.
 void commit(const Lock& lock, Txn txn, const CallOptions& call, Completion<TxnResult> done);

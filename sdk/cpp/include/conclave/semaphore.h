@@ -33,13 +33,13 @@ class Semaphore {
   Semaphore(const Session& session, std::string name, int limit);  // 1 or more: acquire gives kInvalidArgument else
   Semaphore(Session&&, std::string, int) = delete;                 // a temporary session would end at once
 
-  // Waits its turn, without limit unless `call` sets one; ends early with kAborted when the session is lost and has no
-  // `reopen`. One session may hold several permits. kFailedPrecondition: the name is used for another kind of lock,
+  // Waits its turn, without limit unless `options` has one; ends early with kAborted when the session is lost and has
+  // no `reopen`. One session may hold several permits. kFailedPrecondition: the name is used for another kind of lock,
   // or with another limit; to change that, put the new number into `<name>/limit` while nobody waits.
-  Result<Lock> acquire(CallOptions call = {}) const;
+  Result<Lock> acquire(LockOptions options = {}) const;
 
   // A permit if that needs no waiting, nothing otherwise.
-  Result<std::optional<Lock>> try_acquire(CallOptions call = {}) const;
+  Result<std::optional<Lock>> try_acquire(LockOptions options = {}) const;
 
   // Holders and waiters in the order of arrival (a linearizable read).
   Result<std::vector<Contender>> contenders(CallOptions call = {}) const;

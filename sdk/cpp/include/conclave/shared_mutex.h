@@ -29,16 +29,16 @@ class SharedMutex {
   SharedMutex(const Session& session, std::string name);
   SharedMutex(Session&&, std::string) = delete;  // a temporary session would end at once
 
-  // Wait their turn, without limit unless `call` sets one; end early with kAborted when the session is lost and has no
-  // `reopen`. Threads of one session are like any others: they share for reading, and exclude each other for writing. A
-  // thread that reads and asks for writing waits for itself. kFailedPrecondition: another program uses this name for
-  // another kind of lock or, for a writer, uses a name below it.
-  Result<Lock> lock(CallOptions call = {}) const;
-  Result<Lock> lock_shared(CallOptions call = {}) const;
+  // Wait their turn, without limit unless `options` has one; end early with kAborted when the session is lost and has
+  // no `reopen`. Threads of one session are like any others: they share for reading, and exclude each other for
+  // writing. A thread that reads and asks for writing waits for itself. kFailedPrecondition: another program uses this
+  // name for another kind of lock or, for a writer, uses a name below it.
+  Result<Lock> lock(LockOptions options = {}) const;
+  Result<Lock> lock_shared(LockOptions options = {}) const;
 
   // The lock if that needs no waiting, nothing otherwise.
-  Result<std::optional<Lock>> try_lock(CallOptions call = {}) const;
-  Result<std::optional<Lock>> try_lock_shared(CallOptions call = {}) const;
+  Result<std::optional<Lock>> try_lock(LockOptions options = {}) const;
+  Result<std::optional<Lock>> try_lock_shared(LockOptions options = {}) const;
 
   // Holders and waiters in the order of arrival (a linearizable read).
   Result<std::vector<Contender>> contenders(CallOptions call = {}) const;

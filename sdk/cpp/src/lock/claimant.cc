@@ -73,10 +73,14 @@ Claimant::Claimant(const Session& session, Result<std::vector<LockSpec>> specs)
 
 Claimant::Claimant(const Session& session, LockSpec spec) : Claimant(session, checked(std::move(spec))) {}
 
-Task<Result<Holds>> Claimant::holds(Mode mode, Limit limit, std::string value) const {
+Task<Result<Holds>> Claimant::holds(Mode mode, const LockOptions& options, std::string value) const {
   auto specs = specs_;
   if (specs) specs->front().value = std::move(value);
-  return run(source_, std::move(specs), mode, std::move(limit));
+  if (options.max_hold && options.max_hold->count() <= 0)
+    specs = fail(Code::kInvalidArgument, "max_hold must be positive");
+  const CallOptions call{.timeout = options.timeout, .stop = options.stop};
+  return run(source_, std::move(specs), mode,
+             mode == Mode::kWait ? Limit::of(call) : Limit(call, core().call_timeout()));
 }
 
 Task<Result<Holds>> Claimant::run(std::shared_ptr<SessionSource> source, Result<std::vector<LockSpec>> specs, Mode mode,

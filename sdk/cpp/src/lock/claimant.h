@@ -35,13 +35,13 @@ class Claimant {
 
   // `Held` is Lock, MultiLock or Leadership. `value` is that of a campaign.
   template <class Held>
-  Task<Result<Held>> acquire(const CallOptions& call, std::string value = {}) const {
-    return as<Held, Held>(handle_, lifetime_, holds(Mode::kWait, Limit::of(call), std::move(value)));
+  Task<Result<Held>> acquire(const LockOptions& options, std::string value = {}) const {
+    return as<Held, Held>(handle_, lifetime_, holds(Mode::kWait, options, std::move(value)), options.max_hold);
   }
   template <class Held>
-  Task<Result<std::optional<Held>>> try_acquire(const CallOptions& call, std::string value = {}) const {
-    return as<std::optional<Held>, Held>(handle_, lifetime_,
-                                         holds(Mode::kTry, Limit(call, core().call_timeout()), std::move(value)));
+  Task<Result<std::optional<Held>>> try_acquire(const LockOptions& options, std::string value = {}) const {
+    return as<std::optional<Held>, Held>(handle_, lifetime_, holds(Mode::kTry, options, std::move(value)),
+                                         options.max_hold);
   }
 
   // These two block, and need a single name. The keys of the queue are oldest first, and read after this client's
@@ -53,7 +53,7 @@ class Claimant {
   enum class Mode : std::uint8_t { kWait, kTry };
 
   // Empty if Mode::kTry would have to wait.
-  Task<Result<Holds>> holds(Mode mode, Limit limit, std::string value) const;
+  Task<Result<Holds>> holds(Mode mode, const LockOptions& options, std::string value) const;
   static Task<Result<Holds>> run(std::shared_ptr<SessionSource> source, Result<std::vector<LockSpec>> specs, Mode mode,
                                  Limit limit);
   static Task<Result<Holds>> on_lease(std::shared_ptr<SessionCore> session, const std::vector<LockSpec>& specs,
@@ -61,7 +61,7 @@ class Claimant {
 
   template <class T, class Held>
   static Task<Result<T>> as(std::weak_ptr<Handle> client, std::weak_ptr<SessionLifetime> session,
-                            Task<Result<Holds>> acquisition) {
+                            Task<Result<Holds>> acquisition, MaxHold max_hold) {
     auto holds = co_await Task<Result<Holds>>(std::move(acquisition));
     if (!holds) co_return fail(std::move(holds.error()));
     if constexpr (!std::is_same_v<T, Held>) {
@@ -71,7 +71,7 @@ class Claimant {
     if (!handle) co_return fail(Core::closed_error());
     auto lifetime = session.lock();
     if (!lifetime) co_return fail(SessionLifetime::ended_error());
-    co_return T(Access::make<Held>(std::move(handle), std::move(lifetime), std::move(*holds)));
+    co_return T(Access::make<Held>(std::move(handle), std::move(lifetime), std::move(*holds), max_hold));
   }
 
   const std::shared_ptr<Handle> handle_;

@@ -2,6 +2,7 @@
 
 #include "lock/write_protocol.h"
 #include "runtime/invariant.h"
+#include "runtime/weak_call.h"
 
 namespace conclave::inline v1::internal {
 
@@ -15,42 +16,64 @@ Task<Result<FencedWriter::Final>> commit_final_when_ready(FencedWriter& writer, 
 
 }  // namespace
 
-HeldKeys::HeldKeys(std::shared_ptr<SessionLifetime> session, Holds holds)
+HeldKeys::HeldKeys(std::shared_ptr<SessionLifetime> session, Holds holds, MaxHold max_hold)
     : session_(std::move(session)),
       keys_(keys_of(holds)),
       kind_(holds.front()->kind()),
-      released_error_{
-          .code = Code::kAborted,
-          .message = kind_ == HoldKind::kLeadership ? "the leadership was released" : "the lock was released"},
-      ownership_(std::make_shared<Ownership>(holds)),
+      ownership_(std::make_shared<Ownership>(holds, max_hold)),
       writer_(known_protocol(core()).writer(holds)),
-      holds_(std::move(holds)) {
-  ownership_->start();
+      holds_(std::move(holds)) {}
+
+HeldKeys::~HeldKeys() {
+  if (due_timer_ != 0) core().loop().cancel(due_timer_);
+  finish_release();
 }
 
-HeldKeys::~HeldKeys() { finish_release(); }
+void HeldKeys::start() {
+  ownership_->start();
+  if (ownership_->due_at() != kNever)
+    due_timer_ = core().loop().at(ownership_->due_at(), weak_call(this, &HeldKeys::release_if_overdue));
+}
+
+// Reads the clock, because a process that continues after a pause may commit before its timers have run.
+Status HeldKeys::check_usable() const {
+  const bool released = released_;
+  if (expired_ || (!released && ownership_->overdue()))
+    return fail(Code::kAborted, name_of(kind_) + ("was lost: " + ownership_->why()));
+  return released ? fail(Code::kAborted, name_of(kind_) + std::string("was released")) : Status();
+}
+
+// A call that is releasing the keys repeats this when it ends.
+void HeldKeys::release_if_overdue() {
+  if (!ownership_->overdue() || releasing_.exchange(true)) return;
+  expired_ = true;
+  ownership_->gone();
+  finish_release();
+}
 
 Task<Result<TxnResult>> HeldKeys::commit_while_held(Txn txn, Limit limit) {
-  if (released_) co_return fail(released_error_);
+  if (auto usable = check_usable(); !usable) co_return fail(std::move(usable.error()));
   Status ready = co_await writer_->prepare(limit);
   if (!ready) co_return fail(std::move(ready.error()));
   co_return co_await writer_->commit(txn, limit);
 }
 
 Task<Status> HeldKeys::proclaim_while_held(std::string value, Limit limit) {
-  if (released_) co_return fail(released_error_);
+  if (auto usable = check_usable(); !usable) co_return fail(std::move(usable.error()));
   co_return co_await writer_->proclaim(value, limit);
 }
 
 HeldKeys::Releasing HeldKeys::begin_release() {
   if (core().forked()) return fail(Core::forked_error());
-  if (released_) return fail(released_error_);
-  if (releasing_.exchange(true))
+  if (!check_usable() || releasing_.exchange(true)) {
+    if (auto usable = check_usable(); !usable) return fail(std::move(usable.error()));
     return fail(Code::kFailedPrecondition, keys_.front().key + ": another call is releasing it");
+  }
   ownership_->suspend();
   return std::shared_ptr<void>(nullptr, [self = shared_from_this()](std::nullptr_t) {
     self->ownership_->resume();
     self->releasing_ = self->released_.load();
+    self->release_if_overdue();
   });
 }
 

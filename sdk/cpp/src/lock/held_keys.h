@@ -18,10 +18,12 @@ namespace conclave::inline v1::internal {
 class HeldKeys : public std::enable_shared_from_this<HeldKeys> {
  public:
   // `holds` has at least one, and all are of the same session. `session` is null inside a Candidate.
-  HeldKeys(std::shared_ptr<SessionLifetime> session, Holds holds);
+  HeldKeys(std::shared_ptr<SessionLifetime> session, Holds holds, MaxHold max_hold);
   ~HeldKeys();
   HeldKeys(const HeldKeys&) = delete;
   HeldKeys& operator=(const HeldKeys&) = delete;
+
+  void start();
 
   Core& core() const { return ownership_->session().core(); }
   const std::vector<LockKey>& keys() const { return keys_; }
@@ -50,6 +52,8 @@ class HeldKeys : public std::enable_shared_from_this<HeldKeys> {
   }
 
   Limit limit_of(const CallOptions& call) const { return {call, core().call_timeout()}; }
+  Status check_usable() const;
+  void release_if_overdue();
   Task<Result<TxnResult>> commit_while_held(Txn txn, Limit limit);
   Task<Status> proclaim_while_held(std::string value, Limit limit);
   Releasing begin_release();
@@ -62,18 +66,22 @@ class HeldKeys : public std::enable_shared_from_this<HeldKeys> {
   const std::vector<LockKey> keys_;
   const HoldKind kind_;
   const TimePoint acquired_at_ = BootClock::now();
-  const Error released_error_;
   const std::shared_ptr<Ownership> ownership_;
   const std::unique_ptr<FencedWriter> writer_;
   std::atomic<bool> releasing_{false};
   std::atomic<bool> released_{false};
-  Holds holds_;  // belongs to the call that set `releasing_`
+  std::atomic<bool> expired_{false};  // released because it was overdue
+  Loop::TimerId due_timer_ = 0;       // set by start()
+  Holds holds_;                       // belongs to the call that set `releasing_`
 };
 
 // The Impl of those three classes. Only this keeps the client running.
 struct HeldHandle {
-  HeldHandle(std::shared_ptr<Handle> client, std::shared_ptr<SessionLifetime> session, Holds holds)
-      : handle(std::move(client)), held(std::make_shared<HeldKeys>(std::move(session), std::move(holds))) {}
+  HeldHandle(std::shared_ptr<Handle> client, std::shared_ptr<SessionLifetime> session, Holds holds,
+             MaxHold max_hold = std::nullopt)
+      : handle(std::move(client)), held(std::make_shared<HeldKeys>(std::move(session), std::move(holds), max_hold)) {
+    held->start();
+  }
 
   Core& core() const { return held->core(); }
 

@@ -87,21 +87,21 @@ class MultiMutex::Impl : public internal::Claimant {
 MultiMutex::MultiMutex(const Session& session, std::vector<std::string> names)
     : impl_(internal::make_homebound<Impl>(session, in_locking_order(std::move(names)))) {}
 
-Result<MultiLock> MultiMutex::lock(CallOptions call) const {
-  return block(impl_->core(), impl_->acquire<MultiLock>(call));
+Result<MultiLock> MultiMutex::lock(LockOptions options) const {
+  return block(impl_->core(), impl_->acquire<MultiLock>(options));
 }
 
-void nonblocking::lock(const MultiMutex& mutex, const CallOptions& call, Completion<MultiLock> done) {
-  start(Access::impl(mutex).core(), Access::impl(mutex).acquire<MultiLock>(call), std::move(done));
+void nonblocking::lock(const MultiMutex& mutex, const LockOptions& options, Completion<MultiLock> done) {
+  start(Access::impl(mutex).core(), Access::impl(mutex).acquire<MultiLock>(options), std::move(done));
 }
 
-Result<std::optional<MultiLock>> MultiMutex::try_lock(CallOptions call) const {
-  return block(impl_->core(), impl_->try_acquire<MultiLock>(call));
+Result<std::optional<MultiLock>> MultiMutex::try_lock(LockOptions options) const {
+  return block(impl_->core(), impl_->try_acquire<MultiLock>(options));
 }
 
-void nonblocking::try_lock(const MultiMutex& mutex, const CallOptions& call,
+void nonblocking::try_lock(const MultiMutex& mutex, const LockOptions& options,
                            Completion<std::optional<MultiLock>> done) {
-  start(Access::impl(mutex).core(), Access::impl(mutex).try_acquire<MultiLock>(call), std::move(done));
+  start(Access::impl(mutex).core(), Access::impl(mutex).try_acquire<MultiLock>(options), std::move(done));
 }
 
 }  // namespace v1

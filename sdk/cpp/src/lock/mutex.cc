@@ -42,20 +42,20 @@ class SharedMutex::Impl {
 
 namespace {
 
-Result<Lock> wait_for_lock(const Claimant& claim, const CallOptions& call) {
-  return block(claim.core(), claim.acquire<Lock>(call));
+Result<Lock> wait_for_lock(const Claimant& claimant, const LockOptions& options) {
+  return block(claimant.core(), claimant.acquire<Lock>(options));
 }
 
-Result<std::optional<Lock>> try_for_lock(const Claimant& claim, const CallOptions& call) {
-  return block(claim.core(), claim.try_acquire<Lock>(call));
+Result<std::optional<Lock>> try_for_lock(const Claimant& claimant, const LockOptions& options) {
+  return block(claimant.core(), claimant.try_acquire<Lock>(options));
 }
 
-void start_lock(const Claimant& claim, const CallOptions& call, Completion<Lock> done) {
-  start(claim.core(), claim.acquire<Lock>(call), std::move(done));
+void start_lock(const Claimant& claimant, const LockOptions& options, Completion<Lock> done) {
+  start(claimant.core(), claimant.acquire<Lock>(options), std::move(done));
 }
 
-void start_try_lock(const Claimant& claim, const CallOptions& call, Completion<std::optional<Lock>> done) {
-  start(claim.core(), claim.try_acquire<Lock>(call), std::move(done));
+void start_try_lock(const Claimant& claimant, const LockOptions& options, Completion<std::optional<Lock>> done) {
+  start(claimant.core(), claimant.try_acquire<Lock>(options), std::move(done));
 }
 
 }  // namespace
@@ -83,18 +83,20 @@ Status Lock::unlock(CallOptions call) { return block(impl_->core(), impl_->held-
 Mutex::Mutex(const Session& session, std::string name)
     : impl_(internal::make_homebound<Impl>(session, LockSpec{.name = std::move(name)})) {}
 
-Result<Lock> Mutex::lock(CallOptions call) const { return wait_for_lock(*impl_, call); }
-Result<std::optional<Lock>> Mutex::try_lock(CallOptions call) const { return try_for_lock(*impl_, call); }
+Result<Lock> Mutex::lock(LockOptions options) const { return wait_for_lock(*impl_, options); }
+Result<std::optional<Lock>> Mutex::try_lock(LockOptions options) const { return try_for_lock(*impl_, options); }
 Result<std::vector<Contender>> Mutex::contenders(CallOptions call) const { return impl_->contenders(call); }
 
 SharedMutex::SharedMutex(const Session& session, std::string name)
     : impl_(internal::make_homebound<Impl>(session, name)) {}
 
-Result<Lock> SharedMutex::lock(CallOptions call) const { return wait_for_lock(impl_->writer, call); }
-Result<Lock> SharedMutex::lock_shared(CallOptions call) const { return wait_for_lock(impl_->reader, call); }
-Result<std::optional<Lock>> SharedMutex::try_lock(CallOptions call) const { return try_for_lock(impl_->writer, call); }
-Result<std::optional<Lock>> SharedMutex::try_lock_shared(CallOptions call) const {
-  return try_for_lock(impl_->reader, call);
+Result<Lock> SharedMutex::lock(LockOptions options) const { return wait_for_lock(impl_->writer, options); }
+Result<Lock> SharedMutex::lock_shared(LockOptions options) const { return wait_for_lock(impl_->reader, options); }
+Result<std::optional<Lock>> SharedMutex::try_lock(LockOptions options) const {
+  return try_for_lock(impl_->writer, options);
+}
+Result<std::optional<Lock>> SharedMutex::try_lock_shared(LockOptions options) const {
+  return try_for_lock(impl_->reader, options);
 }
 Result<std::vector<Contender>> SharedMutex::contenders(CallOptions call) const {
   return impl_->writer.contenders(call);
@@ -104,42 +106,42 @@ Semaphore::Semaphore(const Session& session, std::string name, int limit)
     : impl_(internal::make_homebound<Impl>(
           session, LockSpec{.name = std::move(name), .kind = HoldKind::kPermit, .limit = limit})) {}
 
-Result<Lock> Semaphore::acquire(CallOptions call) const { return wait_for_lock(*impl_, call); }
-Result<std::optional<Lock>> Semaphore::try_acquire(CallOptions call) const { return try_for_lock(*impl_, call); }
+Result<Lock> Semaphore::acquire(LockOptions options) const { return wait_for_lock(*impl_, options); }
+Result<std::optional<Lock>> Semaphore::try_acquire(LockOptions options) const { return try_for_lock(*impl_, options); }
 Result<std::vector<Contender>> Semaphore::contenders(CallOptions call) const { return impl_->contenders(call); }
 
-void nonblocking::lock(const Mutex& mutex, const CallOptions& call, Completion<Lock> done) {
-  start_lock(Access::impl(mutex), call, std::move(done));
+void nonblocking::lock(const Mutex& mutex, const LockOptions& options, Completion<Lock> done) {
+  start_lock(Access::impl(mutex), options, std::move(done));
 }
 
-void nonblocking::try_lock(const Mutex& mutex, const CallOptions& call, Completion<std::optional<Lock>> done) {
-  start_try_lock(Access::impl(mutex), call, std::move(done));
+void nonblocking::try_lock(const Mutex& mutex, const LockOptions& options, Completion<std::optional<Lock>> done) {
+  start_try_lock(Access::impl(mutex), options, std::move(done));
 }
 
-void nonblocking::lock(const SharedMutex& mutex, const CallOptions& call, Completion<Lock> done) {
-  start_lock(Access::impl(mutex).writer, call, std::move(done));
+void nonblocking::lock(const SharedMutex& mutex, const LockOptions& options, Completion<Lock> done) {
+  start_lock(Access::impl(mutex).writer, options, std::move(done));
 }
 
-void nonblocking::try_lock(const SharedMutex& mutex, const CallOptions& call, Completion<std::optional<Lock>> done) {
-  start_try_lock(Access::impl(mutex).writer, call, std::move(done));
+void nonblocking::try_lock(const SharedMutex& mutex, const LockOptions& options, Completion<std::optional<Lock>> done) {
+  start_try_lock(Access::impl(mutex).writer, options, std::move(done));
 }
 
-void nonblocking::lock_shared(const SharedMutex& mutex, const CallOptions& call, Completion<Lock> done) {
-  start_lock(Access::impl(mutex).reader, call, std::move(done));
+void nonblocking::lock_shared(const SharedMutex& mutex, const LockOptions& options, Completion<Lock> done) {
+  start_lock(Access::impl(mutex).reader, options, std::move(done));
 }
 
-void nonblocking::try_lock_shared(const SharedMutex& mutex, const CallOptions& call,
+void nonblocking::try_lock_shared(const SharedMutex& mutex, const LockOptions& options,
                                   Completion<std::optional<Lock>> done) {
-  start_try_lock(Access::impl(mutex).reader, call, std::move(done));
+  start_try_lock(Access::impl(mutex).reader, options, std::move(done));
 }
 
-void nonblocking::acquire(const Semaphore& semaphore, const CallOptions& call, Completion<Lock> done) {
-  start_lock(Access::impl(semaphore), call, std::move(done));
+void nonblocking::acquire(const Semaphore& semaphore, const LockOptions& options, Completion<Lock> done) {
+  start_lock(Access::impl(semaphore), options, std::move(done));
 }
 
-void nonblocking::try_acquire(const Semaphore& semaphore, const CallOptions& call,
+void nonblocking::try_acquire(const Semaphore& semaphore, const LockOptions& options,
                               Completion<std::optional<Lock>> done) {
-  start_try_lock(Access::impl(semaphore), call, std::move(done));
+  start_try_lock(Access::impl(semaphore), options, std::move(done));
 }
 
 void nonblocking::commit(const Lock& lock, Txn txn, const CallOptions& call, Completion<TxnResult> done) {

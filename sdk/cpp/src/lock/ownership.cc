@@ -14,8 +14,11 @@ namespace {
 constexpr std::chrono::milliseconds kLossSignalledWithin{100};  // longer only behind a slow stop callback
 }
 
-Ownership::Ownership(const Holds& holds)
-    : session_(holds.front()->session().shared_from_this()), keys_(keys_of(holds)), kind_(holds.front()->kind()) {
+Ownership::Ownership(const Holds& holds, MaxHold max_hold)
+    : session_(holds.front()->session().shared_from_this()),
+      keys_(keys_of(holds)),
+      kind_(holds.front()->kind()),
+      max_hold_(max_hold) {
   for (const auto& hold : holds) {
     CONCLAVE_INVARIANT(hold->revision() > 0 && hold->verified() >= hold->revision());
     CONCLAVE_INVARIANT(&hold->session() == session_.get());
@@ -106,6 +109,7 @@ void Ownership::resume() {
 }
 
 std::string Ownership::why() const {
+  if (max_hold_ && overdue()) return "its max_hold of " + std::to_string(max_hold_->count()) + " ms has ended";
   return gone_ || session_->held() ? "its key was removed" : "the session is lost: " + session_->why();
 }
 

@@ -7,6 +7,7 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -20,10 +21,12 @@ namespace conclave::inline v1::internal {
 
 constexpr std::chrono::milliseconds kWatchKeyAfter{250};  // so that a short hold costs no request
 
+using MaxHold = std::optional<std::chrono::milliseconds>;
+
 // Thread-safe.
 class Ownership : public std::enable_shared_from_this<Ownership> {
  public:
-  explicit Ownership(const Holds& holds);
+  explicit Ownership(const Holds& holds, MaxHold max_hold = std::nullopt);
 
   void start() CONCLAVE_EXCLUDES(mutex_);
   void end() CONCLAVE_EXCLUDES(mutex_);  // what happens to the keys from here on is the owner's doing
@@ -36,7 +39,12 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
   // Logs a warning, unless it has done so before or the program has closed the session.
   void log_loss();
 
-  bool held() const { return !suspended_ && !gone_ && !ended_ && session_->held(); }
+  // Reports the loss, unless the ownership has ended or is suspended.
+  void gone() CONCLAVE_EXCLUDES(mutex_);
+
+  bool held() const { return !suspended_ && !gone_ && !ended_ && !overdue() && session_->held(); }
+  TimePoint due_at() const { return due_at_; }  // the end of `max_hold`, or kNever
+  bool overdue() const { return due_at_ != kNever && BootClock::now() >= due_at_; }
   std::stop_token lost() const { return lost_.get_token(); }
   std::string why() const;  // it was lost
   SessionCore& session() const { return *session_; }
@@ -45,11 +53,12 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
   void follow() CONCLAVE_EXCLUDES(mutex_);
   void on_list(const Listing& listing);
   void on_session_lost();
-  void gone() CONCLAVE_EXCLUDES(mutex_);
 
   const std::shared_ptr<SessionCore> session_;
   const std::vector<LockKey> keys_;
   const HoldKind kind_;
+  const MaxHold max_hold_;
+  const TimePoint due_at_ = max_hold_ ? after(*max_hold_) : kNever;
   std::vector<WatchOptions> watches_;
   std::vector<std::stop_token> vanished_;
   std::stop_source lost_;

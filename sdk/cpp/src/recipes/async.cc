@@ -45,20 +45,20 @@ std::future<Result<TxnResult>> commit_async(const Client& client, const Txn& txn
   return future_of<TxnResult>([&](auto done) { nonblocking::commit(client, txn, call, std::move(done)); });
 }
 
-std::future<Result<Lock>> lock_async(const Mutex& mutex, const CallOptions& call) {
-  return future_of<Lock>([&](auto done) { nonblocking::lock(mutex, call, std::move(done)); });
+std::future<Result<Lock>> lock_async(const Mutex& mutex, const LockOptions& options) {
+  return future_of<Lock>([&](auto done) { nonblocking::lock(mutex, options, std::move(done)); });
 }
 
-std::future<Result<Lock>> lock_async(const SharedMutex& mutex, const CallOptions& call) {
-  return future_of<Lock>([&](auto done) { nonblocking::lock(mutex, call, std::move(done)); });
+std::future<Result<Lock>> lock_async(const SharedMutex& mutex, const LockOptions& options) {
+  return future_of<Lock>([&](auto done) { nonblocking::lock(mutex, options, std::move(done)); });
 }
 
-std::future<Result<Lock>> lock_shared_async(const SharedMutex& mutex, const CallOptions& call) {
-  return future_of<Lock>([&](auto done) { nonblocking::lock_shared(mutex, call, std::move(done)); });
+std::future<Result<Lock>> lock_shared_async(const SharedMutex& mutex, const LockOptions& options) {
+  return future_of<Lock>([&](auto done) { nonblocking::lock_shared(mutex, options, std::move(done)); });
 }
 
-std::future<Result<Lock>> acquire_async(const Semaphore& semaphore, const CallOptions& call) {
-  return future_of<Lock>([&](auto done) { nonblocking::acquire(semaphore, call, std::move(done)); });
+std::future<Result<Lock>> acquire_async(const Semaphore& semaphore, const LockOptions& options) {
+  return future_of<Lock>([&](auto done) { nonblocking::acquire(semaphore, options, std::move(done)); });
 }
 
 }  // namespace conclave::inline v1

@@ -20,6 +20,12 @@ def ttl_of(seconds: float, name: str) -> int:
     return int(seconds)
 
 
+def max_hold_of(seconds: float | None) -> int | None:
+    if seconds is not None and seconds <= 0:
+        raise ValueError("max_hold must be positive")
+    return None if seconds is None else milliseconds(seconds)
+
+
 def seconds(staleness_ms: int) -> float:
     """In the C SDK, INT64_MAX means infinity."""
     return math.inf if staleness_ms == 2**63 - 1 else staleness_ms / 1000

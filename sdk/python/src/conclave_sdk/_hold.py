@@ -5,7 +5,7 @@ from typing import Any, ClassVar, Self
 
 from ._calls import Call, Wait
 from ._durations import Deadline, milliseconds, wait_limit
-from ._native import Pointer, lib, to_str
+from ._native import Pointer, create, lib, to_str
 from ._operations import Delivered, awaitable, blocking
 from ._reports import Caller, logger
 from ._resource import AsyncResource, Resource
@@ -137,7 +137,7 @@ class Hold(Resource, Delivered):
 
 
 async def acquire[H: Hold](client: Connection, kind: type[H], name: object, recipe: str, arguments: tuple[object, ...],
-                           timeout: float | None, call: Call | None = None) -> H:
+                           timeout: float | None, call: Call | None = None, *, max_hold_ms: int | None = None) -> H:
     """`recipe` is the name of the C function, with {} where its variant that does not wait has `try_`.
 
     Another thread can end the wait through the stop token of `call`, which must be unused.
@@ -146,6 +146,8 @@ async def acquire[H: Hold](client: Connection, kind: type[H], name: object, reci
     deadline = Deadline(wait_limit(timeout)) if waits else client._deadline(None)
     function = getattr(lib, f"conclave_{recipe.format('' if waits else 'try_')}_start")
     session = await client._session.use(client, deadline)
+    if max_hold_ms is not None:
+        session = create("session", lib.conclave_session_with_max_hold, session, max_hold_ms)
     call = (call or Call()).start(function, session, *arguments, milliseconds(deadline.left))
     await Wait(call)
     if not client._check(call).state.handle:

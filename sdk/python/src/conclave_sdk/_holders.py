@@ -9,7 +9,7 @@ from contextlib import suppress
 from types import FrameType, MethodType
 from typing import Any, cast
 
-from ._durations import wait_limit
+from ._durations import max_hold_of, wait_limit
 from ._hold import acquire
 from .connection import Connection
 from .errors import DeadlineExceeded, LockHeld
@@ -75,11 +75,11 @@ class Holders:
     """The locks of one Mutex. It has several if they are shared, or if one was lost. An owner is a thread or a task."""
 
     def __init__(self, client: Connection, name: object, recipe: str, arguments: tuple[object, ...],
-                 timeout: float | None, *, exclusive: bool = True, owned: bool = True) -> None:
+                 timeout: float | None, max_hold: float | None, *, exclusive: bool = True, owned: bool = True) -> None:
         if not all(name if isinstance(name, tuple) else [name]):
             raise ValueError("the name of a lock is empty")
         self._take = functools.partial(acquire, client, MultiLock if isinstance(name, tuple) else Lock, name, recipe,
-                                       arguments)
+                                       arguments, max_hold_ms=max_hold_of(max_hold))
         self._client, self._name, self._timeout, self._exclusive = client, name, timeout, exclusive
         self._owned = owned  # whether a running owner's lock can be released only by that owner
         self._recipe = frozenset(name if isinstance(name, tuple) else [name]), recipe

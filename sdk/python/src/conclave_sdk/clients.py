@@ -104,18 +104,21 @@ class AsyncClient(AsyncResource[Client]):
         """Like Client.pages, for `async for`."""
         return kv.pages_async(self._inner, prefix, size, revision, timeout)
 
-    def mutex(self, name: str, *names: str, timeout: float | None = None) -> AsyncMutex:
+    def mutex(self, name: str, *names: str, timeout: float | None = None,
+              max_hold: float | None = None) -> AsyncMutex:
         """Like Client.mutex."""
-        return AsyncMutex(self._inner.mutex(name, *names, timeout=timeout))
+        return AsyncMutex(self._inner.mutex(name, *names, timeout=timeout, max_hold=max_hold))
 
-    def rwlock(self, name: str, *, timeout: float | None = None) -> ReadWriteLock[AsyncMutex]:
+    def rwlock(self, name: str, *, timeout: float | None = None,
+               max_hold: float | None = None) -> ReadWriteLock[AsyncMutex]:
         """Like Client.rwlock."""
-        lock = self._inner.rwlock(name, timeout=timeout)
+        lock = self._inner.rwlock(name, timeout=timeout, max_hold=max_hold)
         return ReadWriteLock(AsyncMutex(lock.read), AsyncMutex(lock.write))
 
-    def semaphore(self, name: str, limit: int, *, timeout: float | None = None) -> AsyncMutex:
+    def semaphore(self, name: str, limit: int, *, timeout: float | None = None,
+                  max_hold: float | None = None) -> AsyncMutex:
         """Like Client.semaphore."""
-        return AsyncMutex(self._inner.semaphore(name, limit, timeout=timeout))
+        return AsyncMutex(self._inner.semaphore(name, limit, timeout=timeout, max_hold=max_hold))
 
     def queue(self, name: str) -> queues.AsyncWorkQueue:
         """Like Client.queue."""

@@ -2,6 +2,7 @@
 from collections.abc import Iterable
 from typing import Any
 
+from ._durations import max_hold_of
 from ._hold import AsyncHold, Hold, acquire
 from ._native import Pointer, c_str, lib
 from ._operations import awaitable, blocking
@@ -72,12 +73,13 @@ class AsyncLock(AsyncHold[Lock]):
 
 
 @blocking
-async def lock(client: Connection, name: str, *, timeout: float | None = None) -> Lock:
+async def lock(client: Connection, name: str, *, timeout: float | None = None, max_hold: float | None = None) -> Lock:
     """Waits for the lock, without a limit if `timeout` is None or -1. It is not reentrant.
 
     One client's callers get it in arrival order, and take turns with those of other clients.
 
     The result is the held lock, and serves one `with` block; `mutex` returns a reusable object. With a timeout of 0,
-    it raises LockHeld unless the lock is free.
+    it raises LockHeld unless the lock is free. After `max_hold` seconds, it is lost and released.
     """
-    return await acquire(client, Lock, name, "mutex_{}lock", (c_str(name, "name"),), timeout)
+    return await acquire(client, Lock, name, "mutex_{}lock", (c_str(name, "name"),), timeout,
+                         max_hold_ms=max_hold_of(max_hold))

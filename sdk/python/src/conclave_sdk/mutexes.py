@@ -132,30 +132,34 @@ class ReadWriteLock[M: (Mutex, AsyncMutex)]:
     write: M  #: exclusive
 
 
-def mutex(client: Connection, name: str, *names: str, timeout: float | None = None) -> Mutex:
+def mutex(client: Connection, name: str, *names: str, timeout: float | None = None,
+          max_hold: float | None = None) -> Mutex:
     """Returns a reusable lock, without sending a request. Several names are taken together, and cannot deadlock.
 
-    Entering it raises DeadlineExceeded after `timeout`. With 0, it raises LockHeld unless the lock is free.
+    Entering it raises DeadlineExceeded after `timeout`. With 0, it raises LockHeld unless the lock is free. A Lock that
+    has been held for `max_hold` seconds is lost and released, so that a holder that hangs cannot block the others.
     """
     if not names:
-        return Mutex(Holders(client, name, "mutex_{}lock", (c_str(name, "name"),), timeout))
+        return Mutex(Holders(client, name, "mutex_{}lock", (c_str(name, "name"),), timeout, max_hold))
     names = (name, *names)
-    return Mutex(Holders(client, names, "multi_mutex_{}lock", c_array(names, "names"), timeout))
+    return Mutex(Holders(client, names, "multi_mutex_{}lock", c_array(names, "names"), timeout, max_hold))
 
 
-def rwlock(client: Connection, name: str, *, timeout: float | None = None) -> ReadWriteLock[Mutex]:
+def rwlock(client: Connection, name: str, *, timeout: float | None = None,
+           max_hold: float | None = None) -> ReadWriteLock[Mutex]:
     """Like mutex, for many readers or one writer."""
-    arguments = (c_str(name, "name"),)
-    return ReadWriteLock(Mutex(Holders(client, name, "shared_mutex_{}lock_shared", arguments, timeout, exclusive=False)),
-                         Mutex(Holders(client, name, "shared_mutex_{}lock", arguments, timeout)))
+    settings = (c_str(name, "name"),), timeout, max_hold
+    return ReadWriteLock(Mutex(Holders(client, name, "shared_mutex_{}lock_shared", *settings, exclusive=False)),
+                         Mutex(Holders(client, name, "shared_mutex_{}lock", *settings)))
 
 
-def semaphore(client: Connection, name: str, limit: int, *, timeout: float | None = None) -> Mutex:
+def semaphore(client: Connection, name: str, limit: int, *, timeout: float | None = None,
+              max_hold: float | None = None) -> Mutex:
     """Like mutex, for up to `limit` holders. All programs must give the same limit. Its tokens are not for fencing.
 
     Any thread or task may release a permit from acquire().
     """
     if not isinstance(limit, int) or not 0 < limit < 2**31:
         raise ValueError("limit must be a positive integer")
-    return Mutex(Holders(client, name, "semaphore_{}acquire", (c_str(name, "name"), limit), timeout, exclusive=False,
-                         owned=False))
+    return Mutex(Holders(client, name, "semaphore_{}acquire", (c_str(name, "name"), limit), timeout, max_hold,
+                         exclusive=False, owned=False))
