@@ -3,7 +3,7 @@
 //   help_desk open PRIORITY TICKET...      endpoints from CONCLAVE_ENDPOINTS, else http://127.0.0.1:2379
 //   help_desk solve [TICKETS]              TICKETS: how many (default: until stopped)
 //
-// PRIORITY: 1, the most urgent, to 65535. A ticket that somebody had to leave comes back before all others, at 0.
+// PRIORITY: 1, the most urgent, to 65535. An unsolved ticket returns to its place when its worker stops.
 #include <conclave/conclave.h>
 
 #include <chrono>
@@ -18,8 +18,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::uint16_t kComesBack = 0;
-
 // Told to stop before it had a ticket.
 bool gave_up(const conclave::Error& error) {
   return error.code == conclave::Code::kCancelled && error.outcome == conclave::Outcome::kNothingHappened;
@@ -33,14 +31,17 @@ bool work_for(std::chrono::milliseconds time, std::stop_token stop) {
   return !wake.wait_for(lock, stop, time, [&] { return stop.stop_requested(); });
 }
 
-conclave::Status solve(const conclave::PriorityQueue& tickets, long count, std::stop_token stop) {
+conclave::Status solve(const conclave::Client& client, const conclave::PriorityQueue& tickets, long count,
+                       std::stop_token stop) {
+  const auto session = conclave::Session::open(client, {.reopen = true}).or_throw();
   for (long i = 0; i < count; ++i) {
-    auto ticket = tickets.pop({.stop = stop});  // waits for one
+    auto ticket = tickets.claim(session, {.stop = stop});  // waits for one
     if (!ticket && gave_up(ticket.error())) return {};
     if (!ticket) return conclave::fail(ticket.error());
-    std::cout << *ticket << ": begun" << std::endl;
-    if (!work_for(100ms, stop)) return tickets.push(*ticket, kComesBack);
-    std::cout << *ticket << ": solved" << std::endl;
+    std::cout << ticket->value() << ": begun" << std::endl;
+    if (!work_for(100ms, stop)) return ticket->release();
+    if (auto solved = ticket->complete(); !solved) return conclave::fail(solved.error());
+    std::cout << ticket->value() << ": solved" << std::endl;
   }
   return {};
 }
@@ -62,7 +63,7 @@ int main(int argc, char** argv) try {
     for (int i = 3; i < argc; ++i) tickets.push(argv[i], static_cast<std::uint16_t>(number)).or_throw();
     return 0;
   }
-  if (auto done = solve(tickets, number, shutdown.token()); !done) {
+  if (auto done = solve(client, tickets, number, shutdown.token()); !done) {
     std::cerr << to_string(done.error()) << '\n';
     return 1;
   }

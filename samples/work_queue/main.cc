@@ -3,8 +3,7 @@
 //   work_queue push JOB...       endpoints from CONCLAVE_ENDPOINTS, else http://127.0.0.1:2379
 //   work_queue work [JOBS]       JOBS: how many (default: until stopped)
 //
-// A job is gone from the queue when a worker has it. One that is told to stop gives it back; one that is killed takes
-// it along.
+// A job stays in the queue until it is completed, so another worker gets it if this one is stopped or killed.
 #include <conclave/conclave.h>
 
 #include <chrono>
@@ -32,15 +31,22 @@ bool work_for(std::chrono::milliseconds time, std::stop_token stop) {
 }
 
 conclave::Status work(const conclave::Client& client, const conclave::Queue& jobs, long count, std::stop_token stop) {
-  const conclave::Counter finished{client, "jobs/finished"};
-  for (long i = 0; i < count; ++i) {
-    auto job = jobs.pop({.stop = stop});  // waits for one
+  const auto session = conclave::Session::open(client, {.reopen = true}).or_throw();
+  const conclave::Counter started{client, "jobs/started"};
+  for (long done = 0; done < count;) {
+    auto job = jobs.claim(session, {.stop = stop, .max_hold = 1min});  // waits for one
     if (!job && gave_up(job.error())) return {};
     if (!job) return conclave::fail(job.error());
-    if (!work_for(100ms, stop)) return jobs.push(*job);
-    auto total = finished.add(1);  // of all workers
-    if (!total) return conclave::fail(total.error());
-    std::cout << *job << ": done, " << *total << " in all" << std::endl;
+    auto run = started.add(1);  // of all workers
+    if (!run) return conclave::fail(run.error());
+    if (!work_for(100ms, stop)) return job->release();
+    conclave::Txn result;
+    result.then(conclave::op::put("jobs/results/" + job->value(), "run " + std::to_string(*run)));
+    auto completed = job->complete(result);
+    if (!completed && completed.error().code == conclave::Code::kAborted) continue;  // the job has returned
+    if (!completed) return conclave::fail(completed.error());
+    std::cout << job->value() << ": done in run " << *run << std::endl;
+    ++done;
   }
   return {};
 }

@@ -3,6 +3,7 @@
 add_library(conclave_c_objects OBJECT
   src/barrier.cc
   src/binding.cc
+  src/claim.cc
   src/client.cc
   src/config.cc
   src/contender.cc

@@ -64,7 +64,7 @@ SUITES = {
     "sdk": ("sim_sdk_test", "Sdk.Keeps*", one_seed),
     "sdk_fallback": ("sim_sdk_test", "Sdk.Keeps*", one_seed),
     "sdk_picks": ("sim_sdk_test", "Picks.*", one_seed),
-    "sdk_scenarios": ("sim_sdk_test", "Scenario.*", None),
+    "sdk_scenarios": ("sim_sdk_test", "Scenario.*:Claims.*:MaxHold.*", None),
 }
 SDK_SEEDS_FACTOR = 30  # a seed runs only one or two of the workloads, under some of the faults
 SDK_SEEDS_PER_PROCESS = 100

@@ -84,12 +84,13 @@ conclave_code locked(conclave_session* session, conclave_lock** lock, conclave_e
   });
 }
 
-// Runs `commit`, a member function of the Lock or MultiLock in `lock`.
+// Runs `commit`, a member function of the Lock, MultiLock or Claim in `lock`.
 template <class Commit, class Handle>
 conclave_code commit_under_lock(Commit commit, Handle* lock, const conclave_txn* txn, int64_t timeout_ms,
-                                conclave_stop* stop, conclave_txn_result** result, conclave_error* error) {
+                                conclave_stop* stop, conclave_txn_result** result, conclave_error* error,
+                                const char* name = "lock") {
   if (result != nullptr) *result = nullptr;
-  return guarded({{"lock", lock}, {"txn", txn}}, error, [&]() -> Status {
+  return guarded({{name, lock}, {"txn", txn}}, error, [&]() -> Status {
     if (txn->bad) return fail(*txn->bad);
     auto done = (lock->lock.*commit)(txn->txn, call_of(timeout_ms, stop));
     if (!done) return fail(std::move(done.error()));

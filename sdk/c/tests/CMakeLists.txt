@@ -2,7 +2,7 @@
 set(CONCLAVE_C_WARNINGS -std=c99 -Wall -Wextra -Wpedantic)
 
 # Run against a server by sdk_c_process_test, one scenario after the other.
-set(scenarios main.c abi_layout.c adoption_scenarios.c
+set(scenarios main.c abi_layout.c adoption_scenarios.c claim_scenarios.c
   connection_scenarios.c contender_scenarios.c watch_gap_scenarios.c discovery_scenarios.c
   election_scenarios.c empty_prefix_scenarios.c
   kv_scenarios.c layer_scenarios.c lease_scenarios.c multi_mutex_scenarios.c nonblocking_scenarios.c

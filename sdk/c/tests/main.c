@@ -82,6 +82,8 @@ int main(int argc, char** argv) {
       {"shared_lock_and_semaphore", shared_lock_and_semaphore},
       {"barriers", barriers},
       {"queues_and_counter", queues_and_counter},
+      {"claims", claims},
+      {"max_hold", max_hold},
       {"register_and_discover", register_and_discover},
       {"health_and_refusals", health_and_refusals},
       {"health_check_timeout", health_check_timeout},

@@ -53,6 +53,8 @@ void lock_is_lost(const char* endpoint);
 void shared_lock_and_semaphore(const char* endpoint);
 void barriers(const char* endpoint);
 void queues_and_counter(const char* endpoint);
+void claims(const char* endpoint);
+void max_hold(const char* endpoint);
 void register_and_discover(const char* endpoint);
 void health_and_refusals(const char* endpoint);
 void health_check_timeout(const char* endpoint);

@@ -196,6 +196,23 @@ void pop_from_queues(const Trial& run) {
   EXPECT_EQ(PriorityQueue(run.user, run.name).pop(run.call()).or_throw(), "urgent");
 }
 
+void claim_from_queues(const Trial& run) {
+  const Session session = Session::open(run.user).or_throw();
+  Queue(run.root, run.name).push("plain").or_throw();
+  Claim job = Queue(run.user, run.name).claim(session, run.call()).or_throw();
+  expect_blocked(Queue(run.user, run.name).claim(session, run.briefly()));
+  (void)job.complete().or_throw();
+  PriorityQueue(run.root, run.name).push("urgent", 1).or_throw();
+  PriorityQueue(run.user, run.name).claim(session, run.call()).or_throw().release().or_throw();
+}
+
+void pop_beside_a_claim(const Trial& run) {
+  const Session session = Session::open(run.root).or_throw();
+  for (const char* item : {"claimed", "popped"}) Queue(run.root, run.name).push(item).or_throw();
+  const Claim job = Queue(run.root, run.name).claim(session).or_throw();
+  EXPECT_EQ(Queue(run.user, run.name).pop(run.call()).or_throw(), "popped");
+}
+
 void hold_barrier(const Trial& run) {
   Barrier(run.user, run.name).hold().or_throw();
   Barrier(run.user, run.name).release().or_throw();
@@ -256,6 +273,8 @@ std::map<std::string, std::function<void(const Trial&)>> scenarios() {
       {"`Queue::push`", [](const Trial& run) { Queue(run.user, run.name).push("item").or_throw(); }},
       {"`PriorityQueue::push`", [](const Trial& run) { PriorityQueue(run.user, run.name).push("item", 1).or_throw(); }},
       {"`pop` of either queue", pop_from_queues},
+      {"`pop` once an item has been claimed or rewritten", pop_beside_a_claim},
+      {"`claim` of either queue", claim_from_queues},
       {"`Barrier::hold`, `release`", hold_barrier},
       {"`Barrier::wait`", wait_at_barrier},
       {"`DoubleBarrier`", use_double_barrier},

@@ -23,7 +23,7 @@ typedef struct conclave_call {
   void* user;  // the ID, for the callbacks of results.h
   conclave_stop* stop;
   conclave_error error;
-  void* handle;        // a lock, leadership or session, which the call owns
+  void* handle;        // a lock, claim, leadership or session, which the call owns
   conclave_str table;  // the rest of the result; see rows.h
   conclave_str bytes;
 } conclave_call;

@@ -83,6 +83,10 @@ void conclave_store_leadership(conclave_leadership* leadership, const conclave_e
   complete(user, error, {}, {leadership, conclave_leadership_free});
 }
 
+void conclave_store_claim(conclave_claim* claim, const conclave_error* error, void* user) {
+  complete(user, error, {}, {claim, conclave_claim_free});
+}
+
 void conclave_store_lease(int64_t lease, int64_t ttl_s, const conclave_error* error, void* user) {
   Rows rows;
   rows.add({lease, ttl_s});

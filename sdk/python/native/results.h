@@ -14,6 +14,7 @@ CONCLAVE_API void conclave_store_session(conclave_session* session, const concla
 CONCLAVE_API void conclave_store_lock(conclave_lock* lock, const conclave_error* error, void* user);
 CONCLAVE_API void conclave_store_multi_lock(conclave_multi_lock* lock, const conclave_error* error, void* user);
 CONCLAVE_API void conclave_store_leadership(conclave_leadership* leadership, const conclave_error* error, void* user);
+CONCLAVE_API void conclave_store_claim(conclave_claim* claim, const conclave_error* error, void* user);
 // (ID, TTL).
 CONCLAVE_API void conclave_store_lease(int64_t lease, int64_t ttl_s, const conclave_error* error, void* user);
 // One row with the item as its value, or none.

@@ -12,7 +12,7 @@ conclave_test(sim_sdk_test PER_FILE sim_sdk_ DEPS sim_sdk_clients LABELS sim
   SOURCES app.cc call.cc faults.cc plan.cc run.cc scenarios_test.cc sdk_test.cc simulation.cc views_test.cc ${workloads}
           bursts_test.cc holds_test.cc idle_client_test.cc progress_test.cc rebuilt_range_test.cc restores_test.cc
           displacement_test.cc foreign_keys_test.cc new_watch_test.cc session_timing_test.cc wait_deadline_test.cc
-          pick_model.cc picks_test.cc)
+          claims_test.cc pick_model.cc picks_test.cc)
 if(CONCLAVE_TESTS)
   target_link_libraries(sim_sdk_test PRIVATE conclave_sdk_invariants)
   conclave_long_test(long_sdk_simulation env CONCLAVE_SIM_SEEDS=20000 $<TARGET_FILE:sim_sdk_test> --gtest_filter=-Picks.*)

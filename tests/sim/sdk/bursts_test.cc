@@ -18,20 +18,6 @@ using conclave::Client;
 using conclave::Result;
 namespace nonblocking = conclave::nonblocking;
 
-// Runs `script` outside all clients, with both protocols.
-void play_clients(std::size_t clients, const std::function<void(Simulation&, std::deque<App>&)>& script) {
-  for (const bool etcd_features : {false, true}) {
-    SCOPED_TRACE(etcd_features ? "with etcd's features" : "with exactly-once writes");
-    Simulation sim({.cluster = {.etcd_features = etcd_features}, .faults = {Fault::kRestore}});
-    std::deque<App> apps;
-    while (apps.size() < clients) apps.emplace_back(sim, apps.size());
-    script(sim, apps);
-    for (App& app : apps) app.end();
-    while (!std::ranges::all_of(apps, &App::ended)) sim.scheduler.step();
-    sim.scheduler.stop_all();
-  }
-}
-
 int transactions_and_reads(std::deque<App>& apps) {
   int sum = 0;
   for (App& app : apps) {

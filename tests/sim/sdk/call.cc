@@ -11,18 +11,20 @@ namespace {
 using conclave::Code;
 using Outcome = CallRecord::Outcome;
 
-// A pop or a barrier entry may take 2 s longer than its timeout. The rest covers stalled threads.
+// A pop, a claim or a barrier entry may take 2 s longer than its timeout. The rest covers stalled threads.
 constexpr Time kOverrunMax = 2500ms;
 
 constexpr Time kLastAttemptMin = 5ms;  // with less time left, the SDK makes no further attempt
 
 // These succeed only after a write or a recipe's read.
 constexpr auto kSettlingOperations = std::to_array<std::string_view>(
-    {"add", "campaign", "commit", "commit_and_unlock", "del", "enter", "hold", "lock", "open_session", "pop",
-     "proclaim", "push", "put", "release", "resign", "try_pop", "txn", "unlock", "wait"});
+    {"add",  "campaign", "claim",   "complete", "try_claim",    "commit", "commit_and_unlock",
+     "del",  "enter",    "hold",    "lock",     "open_session", "pop",    "proclaim",
+     "push", "put",      "release", "resign",   "try_pop",      "txn",    "unlock",
+     "wait"});
 // These have no timeout by default.
 constexpr auto kWaitingOperations =
-    std::to_array<std::string_view>({"campaign", "enter", "leave", "lock", "pop", "wait"});
+    std::to_array<std::string_view>({"campaign", "claim", "enter", "leave", "lock", "pop", "wait"});
 
 CallRecord& add_record(App& app, const char* operation) {
   const std::string id = std::to_string(app.sim.calls.size() + 1);

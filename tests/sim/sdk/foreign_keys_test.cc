@@ -36,6 +36,21 @@ TEST(ForeignKeys, AreListedOnceAndNotForEachPop) {
   });
 }
 
+TEST(ForeignKeys, DoNotStarveAConsumerWhoseCallsEndDuringTheListing) {
+  play([](Simulation& sim, const Client& client) {
+    put_records(client, "q/", 2000);
+    const Queue queue(client, "q");
+    ASSERT_TRUE(queue.push("item"));
+    sim.network.distance = 10ms;
+    const Time before = sim.scheduler.now();
+    ASSERT_TRUE(client.get("other"));
+    const auto five_reads = std::chrono::ceil<std::chrono::milliseconds>(5 * (sim.scheduler.now() - before));
+    std::string item;
+    for (int calls = 0; calls < 50 && item.empty(); ++calls) item = queue.pop({.timeout = five_reads}).value_or("");
+    EXPECT_EQ(item, "item");
+  });
+}
+
 TEST(ForeignKeys, InOneDirectoryCostAPriorityQueueOnePage) {
   play([](Simulation& sim, const Client& client) {
     put_records(client, "q/0/", 1000);

@@ -3,7 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <utility>
 
@@ -38,6 +40,20 @@ inline void play(Protocol protocol, const Script& script) {
 // With both protocols.
 inline void play(const Script& script, std::uint64_t seed = 1) {
   for (const bool etcd_features : {true, false}) play_on({.seed = seed, .etcd_features = etcd_features}, script);
+}
+
+// Runs `script` outside all clients, with both protocols.
+inline void play_clients(std::size_t clients, const std::function<void(Simulation&, std::deque<App>&)>& script) {
+  for (const bool etcd_features : {false, true}) {
+    SCOPED_TRACE(etcd_features ? "with etcd's features" : "with exactly-once writes");
+    Simulation sim({.cluster = {.etcd_features = etcd_features}, .faults = {Fault::kRestore}});
+    std::deque<App> apps;
+    while (apps.size() < clients) apps.emplace_back(sim, apps.size());
+    script(sim, apps);
+    for (App& app : apps) app.end();
+    while (!std::ranges::all_of(apps, &App::ended)) sim.scheduler.step();
+    sim.scheduler.stop_all();
+  }
 }
 
 }  // namespace sim::sdk

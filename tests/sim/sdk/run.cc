@@ -26,7 +26,8 @@ Time settle_time_max(const Plan& plan) {
 bool is_fallback_key(const std::string& key) {
   const bool shared = std::ranges::any_of(std::array{"/read/", "/write/", "/holders/"},
                                           [&key](const char* part) { return key.find(part) != std::string::npos; });
-  return (key.ends_with("--0") && !shared) || (key.starts_with("__") && !key.starts_with("__priorities/0"));
+  const bool guard_or_claim = key.contains("priorities/0") || key.contains("/claims/");
+  return (key.ends_with("--0") && !shared) || (key.starts_with("__") && !guard_or_claim);
 }
 
 class Run {

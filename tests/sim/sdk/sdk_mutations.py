@@ -80,7 +80,19 @@ TABLE = [
     ]),
     # --- Queues, counters and barriers
     Mutation("pop_without_grace", "a timeout abandons the deletion of an item", SDK, [
-        (SRC + "recipes/queue_consumer.cc", "change_once(core, change, grace.limit())", "change_once(core, change, limit)"),
+        (SRC + "recipes/queue_pop.cc", "change_once(core_, change, grace.limit())", "change_once(core_, change, limit)"),
+    ]),
+    Mutation("pop_takes_claimed_item", "a pop does not look for the claim of the first item", SDK, [
+        (SRC + "recipes/queue_items.cc", "is_item(order_, first) && first.version == 1", "is_item(order_, first)"),
+    ]),
+    Mutation("claim_ignores_its_item", "a claim commits although its item was deleted or rewritten", SCENARIOS, [
+        (SRC + "lock/fenced_writer.cc", "  if (item_) txn.when(compare::mod_revision(item_->key) == first_.created);\n", ""),
+    ]),
+    Mutation("claim_takes_rewritten_item", "two consumers that have read the same item both claim it", SDK, [
+        (SRC + "recipes/queue_claim.cc", "compare::mod_revision(item.key) == item.mod_revision", "compare::exists(item.key)"),
+    ]),
+    Mutation("overdue_lock_stays", "the key of a lock outlasts its max_hold", SCENARIOS, [
+        (SRC + "lock/held_keys.cc", "  ownership_->gone();\n  finish_release();\n", "  ownership_->gone();\n"),
     ]),
     Mutation("first_add_applied_late", "a late first add recreates a deleted counter", FALLBACK, [
         (SRC + "fallback/receipts.cc", "(change.modified == Revision{}) txn", "(change.modified < Revision{}) txn"),

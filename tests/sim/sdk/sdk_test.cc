@@ -14,7 +14,7 @@
 namespace sim::sdk {
 namespace {
 
-constexpr std::uint64_t kDefaultSeeds = 323;
+constexpr std::uint64_t kDefaultSeeds = 361;
 
 // What the seeds must reach, or they could pass by doing nothing. A fifth of them reach the common situations.
 // clang-format off
@@ -34,7 +34,7 @@ constexpr std::array kCommonSituations{
     "call after an upgrade", "call before an upgrade", "client forgotten", "done: del", "done: txn",
     "fault: clients evicted", "response checked", "stored response repeated", "write abandoned",
     "done: grant_lease", "done: keep_lease_alive", "done: lease_time_to_live", "done: revoke_lease",
-    "done: try_campaign", "layers checked"};
+    "done: try_campaign", "layers checked", "done: claim", "done: try_claim", "done: complete", "item claimed again"};
 constexpr std::array kRareSituations{
     "done: close_session", "done: drain", "error: permission denied", "fault: callback blocked",
     "fault: large message", "fault: session ended", "adoption reports checked", "batch", "hold lost",
@@ -43,7 +43,8 @@ constexpr std::array kRareSituations{
     "overdue keepalive had a member to reach", "fault: member never heals",
     "destructor waits for a health check", "failed health check published", "health check beside an overdue one",
     "overdue health check published", "cached layers checked", "canary of layers/common/", "canary of layers/own/",
-    "last good layers after a canary", "layers rejected", "write after opening a watch"};
+    "last good layers after a canary", "layers rejected", "write after opening a watch",
+    "max_hold ended", "pop beside a claim"};
 // clang-format on
 
 void expect_covered(const Coverage& coverage, std::span<const char* const> situations) {

@@ -3,6 +3,7 @@
 #define CONCLAVE_C_CONCLAVE_H
 
 #include "conclave_c/barrier.h"
+#include "conclave_c/claim.h"
 #include "conclave_c/client.h"
 #include "conclave_c/config.h"
 #include "conclave_c/contender.h"

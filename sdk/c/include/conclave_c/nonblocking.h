@@ -31,6 +31,7 @@
 #define CONCLAVE_C_NONBLOCKING_H
 
 #include "conclave_c/barrier.h"
+#include "conclave_c/claim.h"
 #include "conclave_c/discovery.h"
 #include "conclave_c/election.h"
 #include "conclave_c/lease.h"
@@ -65,6 +66,8 @@ typedef void (*conclave_leadership_done)(conclave_leadership* leadership, const 
 typedef void (*conclave_watch_batch_done)(conclave_watch_batch* batch, const conclave_error* error, void* user);
 // Receives an item of a queue, to be freed with conclave_item_free.
 typedef void (*conclave_item_done)(conclave_item* item, const conclave_error* error, void* user);
+// Receives a claim, to be freed with conclave_claim_free.
+typedef void (*conclave_claim_done)(conclave_claim* claim, const conclave_error* error, void* user);
 // Receives a counter's new value, or 0 after an error.
 typedef void (*conclave_counter_done)(int64_t value, const conclave_error* error, void* user);
 // Receives a place in a double barrier, to be freed with conclave_presence_free.
@@ -256,6 +259,35 @@ CONCLAVE_API conclave_code conclave_priority_queue_try_pop_start(conclave_client
                                                                  int64_t timeout_ms, conclave_stop* stop,
                                                                  conclave_item_done done, void* user,
                                                                  conclave_error* error);
+// Waits for an item of a queue and claims it.
+CONCLAVE_API conclave_code conclave_queue_claim_start(conclave_session* session, conclave_str name, int64_t timeout_ms,
+                                                      conclave_stop* stop, conclave_claim_done done, void* user,
+                                                      conclave_error* error);
+// Claims the first unclaimed item of a queue. If there is none, `done` gets NULL and no error.
+CONCLAVE_API conclave_code conclave_queue_try_claim_start(conclave_session* session, conclave_str name,
+                                                          int64_t timeout_ms, conclave_stop* stop,
+                                                          conclave_claim_done done, void* user, conclave_error* error);
+// Waits for an item of a priority queue and claims it.
+CONCLAVE_API conclave_code conclave_priority_queue_claim_start(conclave_session* session, conclave_str name,
+                                                               int64_t timeout_ms, conclave_stop* stop,
+                                                               conclave_claim_done done, void* user,
+                                                               conclave_error* error);
+// Claims the first unclaimed item of a priority queue. If there is none, `done` gets NULL and no error.
+CONCLAVE_API conclave_code conclave_priority_queue_try_claim_start(conclave_session* session, conclave_str name,
+                                                                   int64_t timeout_ms, conclave_stop* stop,
+                                                                   conclave_claim_done done, void* user,
+                                                                   conclave_error* error);
+// Removes the claimed item and runs `txn`, which may be NULL, in one transaction.
+CONCLAVE_API conclave_code conclave_claim_complete_start(conclave_claim* claim, const conclave_txn* txn,
+                                                         int64_t timeout_ms, conclave_stop* stop,
+                                                         conclave_txn_done done, void* user, conclave_error* error);
+// Runs `txn` exactly once, and only while the claim holds.
+CONCLAVE_API conclave_code conclave_claim_commit_start(conclave_claim* claim, const conclave_txn* txn,
+                                                       int64_t timeout_ms, conclave_stop* stop, conclave_txn_done done,
+                                                       void* user, conclave_error* error);
+// Returns the claimed item to its place.
+CONCLAVE_API conclave_code conclave_claim_release_start(conclave_claim* claim, int64_t timeout_ms, conclave_stop* stop,
+                                                        conclave_done done, void* user, conclave_error* error);
 // Adds `delta` exactly once.
 CONCLAVE_API conclave_code conclave_counter_add_start(conclave_client* client, conclave_str name, int64_t delta,
                                                       int64_t timeout_ms, conclave_stop* stop,

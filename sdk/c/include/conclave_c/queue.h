@@ -1,5 +1,6 @@
 // Queues that many programs push into and many pop from; each item goes to one of them, and is gone from the queue
-// then. Same keys as etcd's Go client (recipes.Queue, recipes.PriorityQueue), so both work together.
+// then; claim.h keeps it until it is processed. Same keys as etcd's Go client (recipes.Queue, recipes.PriorityQueue),
+// so both work together.
 #ifndef CONCLAVE_C_QUEUE_H
 #define CONCLAVE_C_QUEUE_H
 

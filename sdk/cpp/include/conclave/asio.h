@@ -217,10 +217,12 @@ inline constexpr auto put =
     Form<PutResult(const Client&, std::string_view, std::string_view), const PutOptions&>(nonblocking::put);
 // Deletes a key or a range.
 inline constexpr auto del = Form<DeleteResult(const Client&, std::string_view), const DeleteOptions&>(nonblocking::del);
-// Runs a transaction. Under a lock or leadership, it runs exactly once, or completes with kAborted if that was lost.
+// Runs a transaction. Under a lock, claim or leadership, it runs exactly once, or completes with kAborted if that was
+// lost.
 inline constexpr auto commit = Overloads{Form<TxnResult(const Client&, const Txn&)>(nonblocking::commit),
                                          Form<TxnResult(const Lock&, Txn)>(nonblocking::commit),
                                          Form<TxnResult(const MultiLock&, Txn)>(nonblocking::commit),
+                                         Form<TxnResult(const Claim&, Txn)>(nonblocking::commit),
                                          Form<TxnResult(const Leadership&, Txn)>(nonblocking::commit)};
 
 // Creates a lease that nothing keeps alive. The first duration is its TTL.
@@ -279,6 +281,15 @@ inline constexpr auto next = Form<WatchBatch(Watch&)>(nonblocking::next);
 // Adds an item to a queue exactly once. A PriorityQueue also takes its priority.
 inline constexpr auto push = Overloads{Form<void(const Queue&, std::string)>(nonblocking::push),
                                        Form<void(const PriorityQueue&, std::string, std::uint16_t)>(nonblocking::push)};
+// Waits for an item and claims it. The handler owns the claim, and releases it in the background by dropping it.
+inline constexpr auto claim = Overloads{LockForm<Claim(const Queue&, const Session&)>(nonblocking::claim),
+                                        LockForm<Claim(const PriorityQueue&, const Session&)>(nonblocking::claim)};
+// Claims the first unclaimed item. Completes with nothing if there is none.
+inline constexpr auto try_claim =
+    Overloads{LockForm<std::optional<Claim>(const Queue&, const Session&)>(nonblocking::try_claim),
+              LockForm<std::optional<Claim>(const PriorityQueue&, const Session&)>(nonblocking::try_claim)};
+// Removes a claimed item and runs a transaction in one step.
+inline constexpr auto complete = Form<TxnResult(Claim&, Txn)>(nonblocking::complete);
 // Waits for an item and removes it. The item is lost if the execution context is destroyed before the handler runs.
 inline constexpr auto pop = Overloads{Form<std::string(const Queue&)>(nonblocking::pop),
                                       Form<std::string(const PriorityQueue&)>(nonblocking::pop)};
@@ -290,8 +301,9 @@ inline constexpr auto add = Form<std::int64_t(const Counter&, std::int64_t)>(non
 
 // Holds a barrier. Completes with kAlreadyExists if it is held.
 inline constexpr auto hold = Form<void(const Barrier&), const BarrierOptions&>(nonblocking::hold);
-// Releases a barrier, whichever client holds it.
-inline constexpr auto release = Form<void(const Barrier&)>(nonblocking::release);
+// Releases a barrier, whichever client holds it, or returns a claimed item to its queue.
+inline constexpr auto release =
+    Overloads{Form<void(const Barrier&)>(nonblocking::release), Form<void(Claim&)>(nonblocking::release)};
 // Waits until a barrier is not held.
 inline constexpr auto wait = Form<void(const Barrier&)>(nonblocking::wait);
 // Waits until all participants have arrived. The handler owns the place in the barrier.

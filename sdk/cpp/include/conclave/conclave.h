@@ -8,6 +8,7 @@
 #include "conclave/call.h"
 #include "conclave/call_report.h"
 #include "conclave/candidate.h"
+#include "conclave/claim.h"
 #include "conclave/client.h"
 #include "conclave/cluster_admin.h"
 #include "conclave/completion.h"

@@ -9,7 +9,7 @@
 //   client closes, pending calls complete with an error whose outcome says whether they may have had an effect.
 // - A pending call does not keep the client running. When the client's last object is destroyed, that destructor runs
 //   the remaining handlers. In a forked child, `done` runs inside the call.
-// - Arguments are copied, and the object need not outlive the call. Destroying a Lock, MultiLock, Leadership or
+// - Arguments are copied, and the object need not outlive the call. Destroying a Lock, MultiLock, Claim, Leadership or
 //   Presence releases it after its pending calls. Destroying a Session, Watch, view or Candidate ends its waits, and
 //   destroying a Registration ends the grace period of its drain.
 // - An exception from `done` is logged, and its result is destroyed.
@@ -135,6 +135,20 @@ void next(Watch& watch, const CallOptions& call, Completion<WatchBatch> done);
 void push(const Queue& queue, std::string value, const CallOptions& call, Completion<void> done);
 void push(const PriorityQueue& queue, std::string value, std::uint16_t priority, const CallOptions& call,
           Completion<void> done);
+// Waits for an item and claims it. `done` owns the claim, and releases it in the background by dropping it.
+void claim(const Queue& queue, const Session& session, const LockOptions& options, Completion<Claim> done);
+void claim(const PriorityQueue& queue, const Session& session, const LockOptions& options, Completion<Claim> done);
+// Claims the first unclaimed item. `done` gets nothing if there is none.
+void try_claim(const Queue& queue, const Session& session, const LockOptions& options,
+               Completion<std::optional<Claim>> done);
+void try_claim(const PriorityQueue& queue, const Session& session, const LockOptions& options,
+               Completion<std::optional<Claim>> done);
+// Removes the item and runs `txn` in one transaction. `done` gets kAborted if the claim was lost before.
+void complete(Claim& claim, Txn txn, const CallOptions& call, Completion<TxnResult> done);
+// Runs `txn` exactly once, and only while the claim holds.
+void commit(const Claim& claim, Txn txn, const CallOptions& call, Completion<TxnResult> done);
+// Returns the item to its place. `done` gets kAborted if the claim was lost before.
+void release(Claim& claim, const CallOptions& call, Completion<void> done);
 // Waits for an item and removes it. No other consumer gets the item that `done` gets.
 void pop(const Queue& queue, const CallOptions& call, Completion<std::string> done);
 void pop(const PriorityQueue& queue, const CallOptions& call, Completion<std::string> done);

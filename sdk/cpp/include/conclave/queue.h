@@ -2,14 +2,17 @@
 //
 //   Queue jobs{client, "queues/jobs"};
 //   auto pushed = jobs.push("render 42");
-//   auto job = jobs.pop({.stop = stop});  // waits for one
+//   auto job = jobs.claim(session, {.stop = stop});  // waits for one
+//   ... render job->value() ...
+//   auto done = job->complete();
 //
-// An item is gone from the queue when pop() has returned it: if the program dies before it is done with it, nobody else
-// gets it. Put the next step of the work into the cluster, or push the item again, before you forget it.
+// An item from claim() stays in the queue until it is completed, so another worker gets it after a crash. pop() deletes
+// it at once, and is for items that may be lost.
 //
-// Items have no lease and stay until they are popped. Same keys as etcd's Go client (`recipes.Queue`,
-// `recipes.PriorityQueue`), so both work together; on a cluster without exactly-once writes, `__<name>/taken` holds
-// receipts for lost responses. Consumers leave all other keys below the name alone, also those of a nested queue.
+// Items have no lease. Same keys as etcd's Go client (`recipes.Queue`, `recipes.PriorityQueue`), so both work together,
+// except that its consumers also take claimed items. Claims are below `__<name>/claims/`. On a cluster without
+// exactly-once writes, `__<name>/taken` holds receipts for lost responses. Consumers leave all other keys below the
+// name alone, also those of a nested queue.
 #pragma once
 
 #include <cstdint>
@@ -19,8 +22,10 @@
 #include <string_view>
 
 #include "conclave/call.h"
+#include "conclave/claim.h"
 #include "conclave/client.h"
 #include "conclave/result.h"
+#include "conclave/session.h"
 
 namespace conclave {
 inline namespace v1 {
@@ -38,8 +43,16 @@ class Queue {
   // docs/reference/sdk-writes.md.
   Status push(std::string_view value, CallOptions call = {}) const;
 
-  // Waits for an item, without limit unless `call` sets one. Once it is deleting an item, the timeout or a stop request
-  // ends the call only 2 s later. kMayHaveHappened: the outcome was still unknown then; the item may be lost.
+  // Waits for the first item that is not claimed, without limit unless `options` has one. `session` must belong to the
+  // queue's client. Its loss ends the wait with kAborted, unless it has `reopen`. Once the call is claiming an item,
+  // the timeout or a stop request ends it only 2 s later. No error loses an item.
+  Result<Claim> claim(const Session& session, LockOptions options = {}) const;
+  // The same without waiting. Returns nothing if the queue is empty, or all its items are claimed.
+  Result<std::optional<Claim>> try_claim(const Session& session, LockOptions options = {}) const;
+
+  // Waits for an unclaimed item and deletes it, without limit unless `call` sets one. Once it is deleting an item, the
+  // timeout or a stop request ends the call only 2 s later. kMayHaveHappened: the outcome was still unknown then; the
+  // item may be lost.
   Result<std::string> pop(CallOptions call = {}) const;
   Result<std::optional<std::string>> try_pop(CallOptions call = {}) const;  // nothing: the queue is empty
 
@@ -59,6 +72,10 @@ class PriorityQueue {
   Status push(std::string_view value, std::uint16_t priority, CallOptions call = {}) const;  // as Queue's
   Result<std::string> pop(CallOptions call = {}) const;                                      // as Queue's
   Result<std::optional<std::string>> try_pop(CallOptions call = {}) const;
+
+  // As Queue's.
+  Result<Claim> claim(const Session& session, LockOptions options = {}) const;
+  Result<std::optional<Claim>> try_claim(const Session& session, LockOptions options = {}) const;
 
  private:
   friend struct internal::Access;

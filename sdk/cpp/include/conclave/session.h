@@ -45,7 +45,7 @@ class [[nodiscard]] Session {
  public:
   static Result<Session> open(const Client& client, SessionOptions options = {});
   // Copies share the session, which ends when any of them is closed. Destroying the last copy ends its waits. The
-  // session itself then ends with the last Lock, MultiLock, Leadership or Presence that it has granted.
+  // session itself then ends with the last Lock, MultiLock, Claim, Leadership or Presence that it has granted.
   Session(const Session&);
   Session& operator=(const Session&);
   Session(Session&&) noexcept;

@@ -16,9 +16,10 @@ namespace conclave::inline v1::internal {
 
 // A restore can bring items back without the client noticing, so a floor also expires.
 struct QueueFloor {
-  Revision revision{};      // no item has a lower modification revision
+  Revision revision{};      // no item has a lower create revision
   std::uint64_t epoch = 0;  // of the history
   TimePoint expires_at{};
+  std::size_t claims = 0;  // how many the last search found; it only sizes the next one
 };
 
 // Thread-safe.
@@ -33,7 +34,8 @@ class QueueFloors {
     return {.epoch = epoch, .expires_at = after(kKeptFor)};
   }
 
-  // `floor` is a result of get() with a higher revision. It may displace the floor of another queue.
+  // `floor` is a result of get() with a higher revision, or another number of claims. It may displace the floor of
+  // another queue.
   void set(const std::string& queue, const QueueFloor& floor) CONCLAVE_EXCLUDES(mutex_) {
     const MutexGuard lock(mutex_);
     if (floors_.size() == kQueuesMax && !floors_.contains(queue)) floors_.erase(floors_.begin());

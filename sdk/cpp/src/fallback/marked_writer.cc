@@ -80,7 +80,7 @@ Task<Result<FencedWriter::Final>> MarkedWriter::commit_final(const Txn& txn, Lim
   Core& core = session_->core();
   const Txn writes = final_writes(txn);
   Txn request = fenced(writes);
-  if (keys_.size() > 1 || !proof_.empty()) {
+  if (keys_.size() > 1 || !proof_.empty() || item_) {
     for (const LockKey& key : keys_) request.otherwise(op::get(key.key));
   }
   if (core.secrets() != nullptr && has_writes(txn)) {  // only with a password or TLS can there be a user

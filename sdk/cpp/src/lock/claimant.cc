@@ -115,7 +115,9 @@ Task<Result<Holds>> Claimant::on_lease(std::shared_ptr<SessionCore> session, con
   TimePoint confirm_after = kNever;
   for (const LockSpec& spec : specs) {
     Result<std::unique_ptr<Hold>> hold;
-    if (mode == Mode::kWait) {
+    if (spec.acquire != nullptr) {
+      hold = co_await spec.acquire(session, spec, mode == Mode::kWait, limit);
+    } else if (mode == Mode::kWait) {
       hold = co_await acquire_hold(session, spec, limit, nullptr);
     } else {
       hold = co_await try_hold(session, spec, limit);

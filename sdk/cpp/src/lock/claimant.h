@@ -1,4 +1,5 @@
-// The state of a Mutex, SharedMutex, Semaphore, MultiMutex or Election: one or more names, used through one Session.
+// The state of a Mutex, SharedMutex, Semaphore, MultiMutex or Election, or of a call that claims an item: one or more
+// names, used through one Session.
 #pragma once
 
 #include <cstddef>
@@ -33,7 +34,7 @@ class Claimant {
 
   Core& core() const { return *handle_->core(); }
 
-  // `Held` is Lock, MultiLock or Leadership. `value` is that of a campaign.
+  // `Held` is Lock, MultiLock, Claim or Leadership. `value` is that of a campaign.
   template <class Held>
   Task<Result<Held>> acquire(const LockOptions& options, std::string value = {}) const {
     return as<Held, Held>(handle_, lifetime_, holds(Mode::kWait, options, std::move(value)), options.max_hold);

@@ -11,8 +11,11 @@ namespace conclave::inline v1::internal {
 FencedWriter::FencedWriter(const Holds& holds)
     : session_(holds.front()->session().shared_from_this()),
       keys_(keys_of(holds)),
+      item_(holds.front()->item()),
       proof_(holds),
-      key_gone_(holds.front()->aborted("was lost: its key is gone").error()) {}
+      key_gone_(holds.front()
+                    ->aborted(item_ ? "was lost: its item or its key is gone" : "was lost: its key is gone")
+                    .error()) {}
 
 Task<Status> FencedWriter::prepare(Limit limit) {
   if (proof_.complete()) co_return Status();
@@ -27,6 +30,7 @@ Task<Status> FencedWriter::prepare(Limit limit) {
 
 Txn FencedWriter::with_tokens(Txn txn) const {
   for (const LockKey& key : keys_) txn.when(compare::create_revision(key.key) == key.created);
+  if (item_) txn.when(compare::mod_revision(item_->key) == first_.created);
   return txn;
 }
 
@@ -61,7 +65,7 @@ Task<Status> FencedWriter::await_turn(const Turn& turn, Limit limit) const {
   co_return fail(explain_timeout(std::move(ready.error()), first_.key + ": timed out waiting for an earlier commit"));
 }
 
-Result<TxnResult> FencedWriter::nested_result(TxnResult outer) {
+Result<TxnResult> nested_result(TxnResult outer) {
   TxnResult* inner = outer.results.empty() ? nullptr : std::get_if<TxnResult>(&outer.results.front().value);
   if (inner != nullptr) return std::move(*inner);
   return fail(Code::kInternal, "the server's response has no transaction", Outcome::kMayHaveHappened);

@@ -37,14 +37,13 @@ class FencedWriter {
   virtual bool may_leave_witness(const Txn& txn) const = 0;
 
  protected:
-  Txn with_tokens(Txn txn) const;  // adds the compares of all tokens
+  Txn with_tokens(Txn txn) const;  // adds the compares of all tokens, and of a claim's item
   Txn fenced(Txn txn) const;       // adds those, and the compares of the proof
   // Sends `txn` behind those compares, with no other write. Omits the proof if it leaves no room for it.
   Task<Result<TxnResult>> send_fenced(const Txn& txn, Limit limit, Purpose purpose) const;
   Task<Result<Final>> commit_only(const Txn& txn, Limit limit);
   Task<Status> await_turn(const Turn& turn, Limit limit) const;
 
-  static Result<TxnResult> nested_result(TxnResult outer);  // of its first operation
   // An added write makes a valid transaction invalid if that writes the holder's key itself, is at a size limit, or
   // only deletes while the cluster is out of space.
   static bool addition_may_cause(const Error& error);
@@ -52,10 +51,14 @@ class FencedWriter {
   const std::shared_ptr<SessionCore> session_;
   const std::vector<LockKey> keys_;
   const LockKey& first_ = keys_.front();
+  const std::shared_ptr<const KeyValue> item_;  // of a claim
   GrantProof proof_;
   const Error key_gone_;
   LocalQueue turns_;
 };
+
+// The result of the transaction that is the first operation of `outer`.
+Result<TxnResult> nested_result(TxnResult outer);
 
 // Whether any branch, at any depth, has a put or a delete.
 bool has_writes(const Txn& txn);

@@ -19,6 +19,7 @@ Task<Result<FencedWriter::Final>> commit_final_when_ready(FencedWriter& writer, 
 HeldKeys::HeldKeys(std::shared_ptr<SessionLifetime> session, Holds holds, MaxHold max_hold)
     : session_(std::move(session)),
       keys_(keys_of(holds)),
+      item_(holds.front()->item()),
       kind_(holds.front()->kind()),
       ownership_(std::make_shared<Ownership>(holds, max_hold)),
       writer_(known_protocol(core()).writer(holds)),

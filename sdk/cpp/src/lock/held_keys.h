@@ -1,4 +1,4 @@
-// The state of a Lock, MultiLock or Leadership.
+// The state of a Lock, MultiLock, Claim or Leadership.
 #pragma once
 
 #include <atomic>
@@ -27,6 +27,7 @@ class HeldKeys : public std::enable_shared_from_this<HeldKeys> {
 
   Core& core() const { return ownership_->session().core(); }
   const std::vector<LockKey>& keys() const { return keys_; }
+  const KeyValue& item() const { return *item_; }  // only for a claim
   const std::shared_ptr<Ownership>& ownership() const { return ownership_; }
 
   Task<Result<TxnResult>> commit(Txn txn, const CallOptions& call) {
@@ -64,6 +65,7 @@ class HeldKeys : public std::enable_shared_from_this<HeldKeys> {
 
   const std::shared_ptr<SessionLifetime> session_;
   const std::vector<LockKey> keys_;
+  const std::shared_ptr<const KeyValue> item_;
   const HoldKind kind_;
   const TimePoint acquired_at_ = BootClock::now();
   const std::shared_ptr<Ownership> ownership_;
@@ -75,7 +77,7 @@ class HeldKeys : public std::enable_shared_from_this<HeldKeys> {
   Holds holds_;                       // belongs to the call that set `releasing_`
 };
 
-// The Impl of those three classes. Only this keeps the client running.
+// The Impl of those classes. Only this keeps the client running.
 struct HeldHandle {
   HeldHandle(std::shared_ptr<Handle> client, std::shared_ptr<SessionLifetime> session, Holds holds,
              MaxHold max_hold = std::nullopt)

@@ -47,6 +47,8 @@ const char* name_of(HoldKind kind) {
       return "the permit ";
     case HoldKind::kPresence:
       return "the place in the barrier ";
+    case HoldKind::kClaim:
+      return "the claim ";
   }
   return "";
 }
@@ -63,6 +65,8 @@ std::string_view metric_kind(HoldKind kind) {
       return "leadership";
     case HoldKind::kPermit:
       return "permit";
+    case HoldKind::kClaim:
+      return "claim";
     case HoldKind::kPresence:
       break;
   }

@@ -30,7 +30,7 @@ struct LockName {
   LockName(std::string name, const std::string& range, const std::string& kind, SessionCore& session);
 };
 
-enum class HoldKind : std::uint8_t { kLock, kWriteLock, kReadLock, kLeadership, kPermit, kPresence };
+enum class HoldKind : std::uint8_t { kLock, kWriteLock, kReadLock, kLeadership, kPermit, kPresence, kClaim };
 
 // Whether the key's value describes the owning process.
 inline bool names_owner(HoldKind kind) { return kind != HoldKind::kLeadership && kind != HoldKind::kPresence; }
@@ -67,7 +67,10 @@ class Hold {
   bool owns(const KeyValue& found) const;
   void existed_at(Revision revision) { verified_ = number(revision); }
   // Whether the key may have had to wait: its turn was confirmed at a later revision than its creation.
-  bool waited() const { return verified_ > revision_; }
+  bool waited() const { return kind_ != HoldKind::kClaim && verified_ > revision_; }
+  // The queue item of a claim, as the transaction that created this key has rewritten it. Otherwise null.
+  const std::shared_ptr<const KeyValue>& item() const { return item_; }
+  void set_item(KeyValue item) { item_ = std::make_shared<const KeyValue>(std::move(item)); }
   void skipped_marker() { skipped_marker_ = true; }  // an older one, which may remain while this hold has its turn
   // Whether it has waited, and older keys may remain during its turn. See GrantProof.
   bool proves_with_marker() const;
@@ -101,6 +104,7 @@ class Hold {
   const int limit_;
   const std::string value_;  // of the key when it is created
   bool unanswered_ = false;  // an attempt to create the key got no response, so it may be applied at any time
+  std::shared_ptr<const KeyValue> item_;
   bool witness_ = false;
   bool skipped_marker_ = false;
   bool removed_ = false;       // for certain

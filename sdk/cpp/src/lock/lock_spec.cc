@@ -23,6 +23,11 @@ LockName keys_for(const LockSpec& spec, SessionCore& session) {
       return {spec.name, "/holders/", "/holders/", session};
     case HoldKind::kPresence:
       return {spec.name, "/waiters/", "/waiters/", session};
+    case HoldKind::kClaim: {
+      LockName keys(claims_prefix(spec.name), "", "", session);
+      keys.name = spec.name;
+      return keys;
+    }
     default:
       return {spec.name, session.lease()};
   }
@@ -36,6 +41,8 @@ const char* waiting_for(HoldKind kind) {
       return "for a permit of ";
     case HoldKind::kPresence:
       return "for all barrier participants of ";
+    case HoldKind::kClaim:
+      return "for an item of ";
     default:
       return "for the lock ";
   }

@@ -11,11 +11,20 @@ namespace conclave::inline v1::internal {
 
 constexpr const char* kSessionNotReopened = "the session was lost and has not reopened yet";
 
+struct LockSpec;
+
+// Returns null if it would have to wait, and `wait` is false.
+using AcquireHold = Task<Result<std::unique_ptr<Hold>>> (*)(std::shared_ptr<SessionCore>, const LockSpec&, bool wait,
+                                                            Limit);
+
+inline std::string claims_prefix(const std::string& queue) { return "__" + queue + "/claims/"; }
+
 struct LockSpec {
   std::string name = {};
   HoldKind kind = HoldKind::kLock;
-  int limit = 1;           // of a semaphore
-  std::string value = {};  // of a campaign
+  int limit = 1;                  // of a semaphore
+  std::string value = {};         // of a campaign
+  AcquireHold acquire = nullptr;  // null: it waits for the older keys of the name
 
   Status check() const;
   // The prefix of all holders and waiters.

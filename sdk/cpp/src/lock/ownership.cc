@@ -23,6 +23,7 @@ Ownership::Ownership(const Holds& holds, MaxHold max_hold)
     CONCLAVE_INVARIANT(hold->revision() > 0 && hold->verified() >= hold->revision());
     CONCLAVE_INVARIANT(&hold->session() == session_.get());
     watches_.push_back({.key = hold->key(), .from = Revision{hold->verified() + 1}, .puts = false});
+    if (hold->item()) watches_.push_back({.key = hold->item()->key, .from = watches_.back().from});
     vanished_.push_back(hold->vanished());
   }
 }
@@ -51,7 +52,11 @@ void Ownership::follow() {
 }
 
 void Ownership::on_list(const Listing& listing) {
-  CONCLAVE_INVARIANT(listing.ranges.size() == keys_.size());
+  CONCLAVE_INVARIANT(listing.ranges.size() == watches_.size());
+  if (kind_ == HoldKind::kClaim) {
+    const std::vector<KeyValue>& item = listing.ranges.back().kvs;
+    if (item.empty() || number(item.front().mod_revision) != keys_.front().created) return gone();
+  }
   for (std::size_t i = 0; i < keys_.size(); ++i) {
     const std::vector<KeyValue>& found = listing.ranges[i].kvs;
     if (found.empty() || number(found.front().create_revision) != keys_[i].created) return gone();
@@ -110,7 +115,8 @@ void Ownership::resume() {
 
 std::string Ownership::why() const {
   if (max_hold_ && overdue()) return "its max_hold of " + std::to_string(max_hold_->count()) + " ms has ended";
-  return gone_ || session_->held() ? "its key was removed" : "the session is lost: " + session_->why();
+  if (!gone_ && !session_->held()) return "the session is lost: " + session_->why();
+  return kind_ == HoldKind::kClaim ? "its item or its key was removed or rewritten" : "its key was removed";
 }
 
 void Ownership::gone() {
@@ -123,7 +129,8 @@ void Ownership::gone() {
     }
     gone_ = true;
   }
-  if (const LockKey& first = keys_.front(); first.marker != first.key) remove_in_background(session_, first, {});
+  if (const LockKey& first = keys_.front(); first.marker != first.key || kind_ == HoldKind::kClaim)
+    remove_in_background(session_, first, {});
   session_->check_now();  // most likely its lease is gone
   log_loss();
   session_->core().firing().fire(lost_);

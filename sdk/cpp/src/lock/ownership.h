@@ -1,5 +1,5 @@
-// Detects the loss of a lock, permit, leadership or place in a barrier: the session is lost, or a key was deleted (by
-// an operator, or with its lease). The watch starts from the revision of the grant and misses no deletion.
+// Detects the loss of a lock, permit, claim, leadership or place in a barrier: the session is lost, or a key was
+// deleted (by an operator, or with its lease). The watch starts from the revision of the grant and misses no deletion.
 #pragma once
 
 #include <atomic>

@@ -10,8 +10,10 @@
 #include "client/core.h"
 #include "conclave/nonblocking.h"
 #include "fallback/queue_push.h"
+#include "lock/claimant.h"
 #include "lock/write_protocol.h"
-#include "recipes/queue_consumer.h"
+#include "recipes/queue_claim.h"
+#include "recipes/queue_pop.h"
 #include "runtime/random.h"
 
 namespace conclave {
@@ -37,13 +39,13 @@ std::string padded(std::uint64_t number, std::size_t digits) {
 }
 
 Task<Result<std::string>> pop_first(Core& core, Order order, Limit limit) {
-  auto item = co_await take_item(core, order, true, limit);
+  auto item = co_await pop_item(core, order, true, limit);
   if (!item) co_return fail(std::move(item.error()));
   co_return std::move(*item).value_or(std::string());
 }
 
 Task<Result<std::optional<std::string>>> try_pop_first(Core& core, Order order, const CallOptions& call) {
-  return take_item(core, std::move(order), false, Limit(call, core.call_timeout()));
+  return pop_item(core, std::move(order), false, Limit(call, core.call_timeout()));
 }
 
 Task<Status> push_item(Core& core, internal::QueueItem item, Limit limit) {
@@ -103,8 +105,15 @@ Task<Status> push_with_priority(Core& core, std::string name, std::string value,
 }
 
 Core& core_of(const auto& queue) { return Access::core(Access::client_of(queue)); }
-Order order_of(const Queue& queue) { return {.name = Access::name_of(queue), .by = SortTarget::kMod}; }
+Order order_of(const Queue& queue) { return {.name = Access::name_of(queue), .by = SortTarget::kCreate}; }
 Order order_of(const PriorityQueue& queue) { return {.name = Access::name_of(queue), .by = SortTarget::kKey}; }
+
+// Another client may have another cluster or key prefix.
+internal::Claimant claimant_of(const auto& queue, const Session& session) {
+  if (Access::handle(session)->core().get() == &core_of(queue)) return {session, claim_spec(order_of(queue))};
+  return {session, fail(Code::kInvalidArgument, "cannot claim from " + Access::name_of(queue) +
+                                                    ": the session belongs to another client than the queue")};
+}
 
 Task<Status> push_to(const Queue& queue, std::string value, const CallOptions& call) {
   internal::QueueItem item{Access::name_of(queue), internal::random_hex(kItemIdDigits), std::move(value),
@@ -170,6 +179,42 @@ Result<std::optional<std::string>> PriorityQueue::try_pop(CallOptions call) cons
 void nonblocking::try_pop(const PriorityQueue& queue, const CallOptions& call,
                           Completion<std::optional<std::string>> done) {
   start(core_of(queue), try_pop_first(core_of(queue), order_of(queue), call), std::move(done));
+}
+
+Result<Claim> Queue::claim(const Session& session, LockOptions options) const {
+  return block(core_of(*this), claimant_of(*this, session).acquire<Claim>(options));
+}
+
+void nonblocking::claim(const Queue& queue, const Session& session, const LockOptions& options,
+                        Completion<Claim> done) {
+  start(core_of(queue), claimant_of(queue, session).acquire<Claim>(options), std::move(done));
+}
+
+Result<std::optional<Claim>> Queue::try_claim(const Session& session, LockOptions options) const {
+  return block(core_of(*this), claimant_of(*this, session).try_acquire<Claim>(options));
+}
+
+void nonblocking::try_claim(const Queue& queue, const Session& session, const LockOptions& options,
+                            Completion<std::optional<Claim>> done) {
+  start(core_of(queue), claimant_of(queue, session).try_acquire<Claim>(options), std::move(done));
+}
+
+Result<Claim> PriorityQueue::claim(const Session& session, LockOptions options) const {
+  return block(core_of(*this), claimant_of(*this, session).acquire<Claim>(options));
+}
+
+void nonblocking::claim(const PriorityQueue& queue, const Session& session, const LockOptions& options,
+                        Completion<Claim> done) {
+  start(core_of(queue), claimant_of(queue, session).acquire<Claim>(options), std::move(done));
+}
+
+Result<std::optional<Claim>> PriorityQueue::try_claim(const Session& session, LockOptions options) const {
+  return block(core_of(*this), claimant_of(*this, session).try_acquire<Claim>(options));
+}
+
+void nonblocking::try_claim(const PriorityQueue& queue, const Session& session, const LockOptions& options,
+                            Completion<std::optional<Claim>> done) {
+  start(core_of(queue), claimant_of(queue, session).try_acquire<Claim>(options), std::move(done));
 }
 
 }  // namespace v1

@@ -2,6 +2,7 @@
 // cluster's work for each caller does not depend on how many wait behind it.
 #pragma once
 
+#include <any>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -22,6 +23,7 @@ struct TurnNotes {
   std::atomic<std::uint64_t> turns_ended{0};
   std::atomic<std::uint64_t> refused{0};  // a read that began after this caller's arrival found nothing to take
   std::atomic<bool> overloaded{false};    // the last turn ended at its caller's deadline
+  std::any left;                          // by one caller for the next, if only one proceeds at a time
 };
 
 // A place in a LocalQueue. It is given up when its last copy is destroyed, which may be after the queue.

@@ -1,4 +1,4 @@
-"""What locks and leaderships have in common."""
+"""What locks, claims and leaderships have in common."""
 from _thread import allocate_lock
 from collections.abc import Iterable
 from typing import Any, ClassVar, Self
@@ -112,6 +112,21 @@ class Hold(Resource, Delivered):
 
     def _explain(self, error: Error) -> Error:
         return LockLost(error.message, error.code, error.outcome) if error.code == Code.ABORTED else error
+
+    async def _commit_and_end(self, verb: str, when: Iterable[Compare], then: tuple[Operation, ...],
+                              otherwise: Iterable[Operation], timeout: float | None) -> TxnResult:
+        try:
+            result = await submit(self._client, self, self._function(verb), when, then, otherwise, timeout)
+        except Error as error:
+            if error.outcome == Outcome.MAY_HAVE_HAPPENED:
+                self._forget()
+            raise
+        self._forget()
+        return result
+
+    def _forget(self) -> None:
+        self._ended = True
+        self._release()
 
     async def _end(self, failing: bool) -> None:
         if self._ended:

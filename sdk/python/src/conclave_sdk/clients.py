@@ -27,6 +27,7 @@ class Client(Connection):
     semaphore = mutexes.semaphore
     lock = locks.lock
     queue = queues.queue
+    priority_queue = queues.priority_queue
     campaign = elections.campaign
     candidate = candidates.candidate
     observe = elections.observe
@@ -123,3 +124,7 @@ class AsyncClient(AsyncResource[Client]):
     def queue(self, name: str) -> queues.AsyncWorkQueue:
         """Like Client.queue."""
         return queues.AsyncWorkQueue(self._inner.queue(name))
+
+    def priority_queue(self, name: str) -> queues.AsyncPriorityQueue:
+        """Like Client.priority_queue."""
+        return queues.AsyncPriorityQueue(self._inner.priority_queue(name))

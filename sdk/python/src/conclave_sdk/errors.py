@@ -66,7 +66,7 @@ class QueueEmpty(DeadlineExceeded, queue.Empty):
 
 
 class LockLost(Error):
-    """A lock or leadership was lost, so another program may hold it."""
+    """A lock, claim or leadership was lost, so another program may hold it."""
 
 
 class Closed(Error):

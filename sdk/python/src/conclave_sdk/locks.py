@@ -7,8 +7,7 @@ from ._hold import AsyncHold, Hold, acquire
 from ._native import Pointer, c_str, lib
 from ._operations import awaitable, blocking
 from .connection import Connection
-from .errors import Error, Outcome
-from .transactions import Compare, Operation, TxnResult, submit
+from .transactions import Compare, Operation, TxnResult
 
 
 class Lock(Hold):
@@ -24,15 +23,7 @@ class Lock(Hold):
     async def commit_and_unlock(self, *then: Operation, when: Iterable[Compare] = (),
                                 otherwise: Iterable[Operation] = (), timeout: float | None = None) -> TxnResult:
         """Commits and releases the lock in one transaction, even if the conditions are false."""
-        function = self._function("commit_and_unlock_start")
-        try:
-            result = await submit(self._client, self, function, when, then, otherwise, timeout)
-        except Error as error:
-            if error.outcome == Outcome.MAY_HAVE_HAPPENED:
-                self._forget()
-            raise
-        self._forget()
-        return result
+        return await self._commit_and_end("commit_and_unlock_start", when, then, otherwise, timeout)
 
     def unlock(self) -> None:
         """The same as close."""
@@ -41,10 +32,6 @@ class Lock(Hold):
     def _identify(self, pointer: Pointer, name: Any) -> None:
         super()._identify(pointer, name)
         self.tokens = {name: self.token}
-
-    def _forget(self) -> None:
-        self._ended = True
-        self._release()
 
 
 class MultiLock(Lock):

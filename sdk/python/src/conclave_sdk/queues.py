@@ -1,13 +1,17 @@
-"""First-in, first-out queues, shared with the C and C++ SDKs and with etcd's Go client."""
+"""Queues, shared with the C and C++ SDKs and with etcd's Go client."""
 import asyncio
+from typing import ClassVar
 
 from ._calls import STOP_TIMEOUT, Call, Wait, despite_cancellation
-from ._durations import milliseconds, wait_limit
+from ._durations import max_hold_of, milliseconds, wait_limit
+from ._hold import acquire
 from ._native import Data, c_str, lib
 from ._operations import awaitable, blocking, run, run_async
 from ._reports import logger
+from ._resource import opening
+from .claims import AsyncClaim, Claim
 from .connection import Connection
-from .errors import Code, DeadlineExceeded, Error, Outcome, QueueEmpty
+from .errors import Code, DeadlineExceeded, Error, LockHeld, Outcome, QueueEmpty
 
 
 class _Pop:
@@ -52,11 +56,35 @@ class _Pop:
                 raise
 
 
-class WorkQueue:
-    """Each item goes to one consumer, and leaves the queue then: a consumer that crashes loses its current item."""
+class _Queue:
+    _KIND: ClassVar[str]  # as in conclave_<kind>_claim
 
     def __init__(self, client: Connection, name: str) -> None:
         self._client, self._name, self._c_name = client, name, c_str(name, "name")
+
+    @blocking
+    async def claim(self, *, timeout: float | None = None, max_hold: float | None = None) -> Claim:
+        """Returns the first unclaimed item. Waits without a limit by default, and raises QueueEmpty after `timeout`.
+
+        The item stays in the queue until the Claim is completed, so another worker gets it after a crash, or once the
+        claim has lasted `max_hold` seconds.
+        """
+        try:
+            return await acquire(self._client, Claim, self._name, f"{self._KIND}_{{}}claim", (self._c_name,), timeout,
+                                 max_hold_ms=max_hold_of(max_hold))
+        except DeadlineExceeded as error:
+            if not isinstance(error, LockHeld) and (timeout == 0 or not self._client._is_connected()):
+                raise
+        raise QueueEmpty(f"{self._name} has no unclaimed item", Code.DEADLINE_EXCEEDED)
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self._name!r}>"
+
+
+class WorkQueue(_Queue):
+    """First in, first out. Each item goes to one consumer at a time."""
+
+    _KIND = "queue"
 
     @blocking
     async def put(self, value: Data, *, timeout: float | None = None) -> None:
@@ -65,7 +93,7 @@ class WorkQueue:
                                  milliseconds(timeout))
 
     def get(self, *, timeout: float | None = None) -> bytes:
-        """Removes and returns the first item. Waits without a limit by default, and raises QueueEmpty after `timeout`.
+        """Removes and returns the first unclaimed item, which is lost if the program crashes. Waits as `claim` does.
 
         If it is cancelled or interrupted after it has taken an item, it puts the item back at the end of the queue.
         """
@@ -76,8 +104,19 @@ class WorkQueue:
             run(pop.undo)
             raise
 
-    def __repr__(self) -> str:
-        return f"<WorkQueue {self._name!r}>"
+
+class PriorityQueue(_Queue):
+    """The lowest priority number first, and first in, first out within one."""
+
+    _KIND = "priority_queue"
+
+    @blocking
+    async def put(self, value: Data, priority: int, *, timeout: float | None = None) -> None:
+        """Adds an item exactly once. `priority` is 0 to 65535."""
+        if not isinstance(priority, int) or not 0 <= priority < 2**16:
+            raise ValueError("priority must be an integer from 0 to 65535")
+        await self._client._call(lib.conclave_priority_queue_push_start, self._c_name, c_str(value, "value"), priority,
+                                 milliseconds(timeout))
 
 
 class AsyncWorkQueue:
@@ -87,6 +126,7 @@ class AsyncWorkQueue:
         self._inner = inner
 
     put = awaitable(WorkQueue.put)
+    claim = opening(WorkQueue.claim, AsyncClaim)
 
     async def get(self, *, timeout: float | None = None) -> bytes:
         """Like WorkQueue.get."""
@@ -102,6 +142,24 @@ class AsyncWorkQueue:
 
     def __repr__(self) -> str:
         return f"<AsyncWorkQueue {self._inner._name!r}>"
+
+
+class AsyncPriorityQueue:
+    """A PriorityQueue whose calls do not block the event loop."""
+
+    def __init__(self, inner: PriorityQueue) -> None:
+        self._inner = inner
+
+    put = awaitable(PriorityQueue.put)
+    claim = opening(PriorityQueue.claim, AsyncClaim)
+
+    def __repr__(self) -> str:
+        return f"<AsyncPriorityQueue {self._inner._name!r}>"
+
+
+def priority_queue(client: Connection, name: str) -> PriorityQueue:
+    """Returns the priority queue of that name, without sending a request."""
+    return PriorityQueue(client, name)
 
 
 def queue(client: Connection, name: str) -> WorkQueue:

@@ -152,6 +152,10 @@ void HoldLedger::on_deletion(Hold& hold, const Change& deletion, bool by_operato
 
 void HoldLedger::check_loss_signal(Hold& hold) {
   if (!hold.held || hold.app->ending()) return;
+  if (hold.due && sim_.scheduler.now() >= *hold.due) {
+    sim_.journal.count("max_hold ended");
+    if (is_held(hold)) sim_.journal.violation(hold.acquisition->describe() + " is held beyond its max_hold");
+  }
   if (hold.lost.stop_requested()) {
     sim_.journal.count("hold lost");
     hold.held = nullptr;
@@ -204,6 +208,8 @@ void HoldLedger::check_commits(const History& history) {
     const auto rewrites = [this](const Change& change) { return !change.deleted && change.key != data_key(); };
     if (commit.hold->acquisition->identified && std::ranges::any_of(history.commit(put->revision).changes, rewrites))
       sim_.journal.violation(commit.call->describe() + " wrote a key of its lock");
+    if (commit.hold->due && commit.call->began.time >= *commit.hold->due)
+      sim_.journal.violation(commit.call->describe() + " began after its max_hold, and was applied");
     for (const Claim& claim : commit.hold->claims) {
       if (!holds_at(history, claim, put->revision - 1))
         sim_.journal.violation(commit.call->describe() + " was applied without holding " + claim.queue);

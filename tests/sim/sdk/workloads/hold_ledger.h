@@ -26,6 +26,7 @@ struct Hold {
   std::vector<Claim> claims = {};
   std::function<bool()> held = nullptr;  // null once the application has begun to release it
   std::stop_token lost = {};
+  std::optional<Time> due = std::nullopt;  // its max_hold has ended by then
 
   // Set by the ledger.
   bool revoked = false;              // an operator has deleted a key or the lease

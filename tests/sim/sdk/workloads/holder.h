@@ -15,16 +15,19 @@ namespace sim::sdk {
 
 namespace nonblocking = conclave::nonblocking;
 
-// Enters a Lock, MultiLock or Leadership in the ledger. Declare it after that object.
+// Enters a Lock, MultiLock, Claim or Leadership in the ledger. Declare it after that object.
 class Holding {
  public:
   template <class Handle>
-  Holding(HoldLedger& ledger, App& app, const Handle& handle, const CallRecord& acquisition, std::vector<Claim> claims)
-      : hold(ledger.granted({.app = &app,
-                             .acquisition = &acquisition,
-                             .claims = std::move(claims),
-                             .held = [&handle] { return handle.held(); },
-                             .lost = handle.lost()})),
+  Holding(HoldLedger& ledger, App& app, const Handle& handle, const CallRecord& acquisition, std::vector<Claim> claims,
+          std::optional<Time> max_hold = std::nullopt)
+      : hold(ledger.granted(
+            {.app = &app,
+             .acquisition = &acquisition,
+             .claims = std::move(claims),
+             .held = [&handle] { return handle.held(); },
+             .lost = handle.lost(),
+             .due = max_hold.transform([&app](Time bound) { return app.sim.scheduler.now() + bound; })})),
         on_lost_(app.sim, handle.lost()) {}
   ~Holding() { hold.held = nullptr; }
   Holding(const Holding&) = delete;
@@ -53,6 +56,13 @@ class HoldWorkload : public Workload {
  protected:
   virtual Task take_turn(App& app, const conclave::Session& session) = 0;  // begins with the call that acquires
   virtual void start_more(App& /*app*/, SessionSlot& /*slot*/) {}
+
+  // Runs without faults have no max_hold, because its end makes calls fail.
+  conclave::LockOptions maybe_bounded(conclave::LockOptions options) {
+    if (!sim_.plan.faultless() && sim_.dice.one_in(4))
+      options.max_hold = std::chrono::ceil<std::chrono::milliseconds>(sim_.dice.spread(1ms, 2 * hold_max_));
+    return options;
+  }
 
   // Commits a few times, without looking at held(), as a paused holder would. Some commits overlap each other,
   // or the release.

@@ -42,8 +42,8 @@ class LockWorkload : public HoldWorkload {
   template <class Handle>
   struct Acquisition {
     std::vector<Claim> claims;
-    std::function<void(const conclave::CallOptions&, conclave::Completion<Handle>)> wait;
-    std::function<void(const conclave::CallOptions&, conclave::Completion<std::optional<Handle>>)> attempt;
+    std::function<void(const conclave::LockOptions&, conclave::Completion<Handle>)> wait;
+    std::function<void(const conclave::LockOptions&, conclave::Completion<std::optional<Handle>>)> attempt;
   };
 
   template <class Handle, class Lockable>
@@ -57,25 +57,28 @@ class LockWorkload : public HoldWorkload {
   Task acquire(App& app, const Acquisition<Handle>& how) {
     if (!sim_.dice.one_in(3)) {
       Call<Handle> call(app, "lock");
-      how.wait(call.options(), call.done());
+      const conclave::LockOptions options = maybe_bounded(call.options());
+      how.wait(options, call.done());
       auto lock = co_await call;
-      if (lock) co_await use(app, *lock, call.record(), how.claims);
+      if (lock) co_await use(app, *lock, call.record(), how.claims, options);
       co_return;
     }
     Call<std::optional<Handle>> call(app, "try_lock");
-    how.attempt(call.options(), call.done());
+    const conclave::LockOptions options = maybe_bounded(call.options());
+    how.attempt(options, call.done());
     auto lock = co_await call;
-    if (lock && *lock) co_await use(app, **lock, call.record(), how.claims);
+    if (lock && *lock) co_await use(app, **lock, call.record(), how.claims, options);
     // Tasks that share a session queue inside their process, which the history does not show.
     if (lock && !*lock && tasks_per_app_ == 1) ledger_.refused(app, call.record(), how.claims);
   }
 
  private:
   template <class Handle>
-  Task use(App& app, Handle& lock, const CallRecord& acquisition, const std::vector<Claim>& wanted) {
+  Task use(App& app, Handle& lock, const CallRecord& acquisition, const std::vector<Claim>& wanted,
+           const conclave::LockOptions& options) {
     std::vector<Claim> claims = wanted;
     for (Claim& claim : claims) claim.token = token_of(lock, claim);
-    const Holding holding(ledger_, app, lock, acquisition, std::move(claims));
+    const Holding holding(ledger_, app, lock, acquisition, std::move(claims), options.max_hold);
     co_await work_under(app, lock, holding.hold);
 
     const std::uint64_t ending = sim_.dice.below(4);

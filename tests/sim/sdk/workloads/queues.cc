@@ -136,7 +136,7 @@ class QueueWorkload final : public Workload {
     const auto priority = [](const Change& item) { return item.key.substr(0, item.key.rfind('/')); };
     const Change& taken = *history.find(deletion.key, deletion.revision - 1);
     for (const Change* other : history.range(items_, deletion.revision)) {
-      if (other->revision < taken.revision && priority(*other) <= priority(taken))
+      if (other->created < taken.created && priority(*other) <= priority(taken))
         sim_.journal.violation("item " + taken.value + " was taken before item " + other->value);
     }
   }

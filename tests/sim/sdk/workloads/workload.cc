@@ -21,6 +21,8 @@ const std::vector<WorkloadType>& workload_types() {
       {"discovery", make_discovery, true},
       {"config", make_config, true},
       {"layers", make_layers, true},
+      {"claims", make_claims, false},
+      {"priority_claims", make_priority_claims, false},
   };
   return types;
 }

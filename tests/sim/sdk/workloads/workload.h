@@ -43,6 +43,8 @@ std::unique_ptr<Workload> make_election(Simulation& sim);
 std::unique_ptr<Workload> make_leader_view(Simulation& sim);
 std::unique_ptr<Workload> make_queue(Simulation& sim);
 std::unique_ptr<Workload> make_priority_queue(Simulation& sim);
+std::unique_ptr<Workload> make_claims(Simulation& sim);
+std::unique_ptr<Workload> make_priority_claims(Simulation& sim);
 std::unique_ptr<Workload> make_counter(Simulation& sim);
 std::unique_ptr<Workload> make_keys(Simulation& sim);
 std::unique_ptr<Workload> make_responses(Simulation& sim);
