@@ -18,6 +18,9 @@ struct CallReport {
   int attempts = 0;
   std::optional<Error> error = std::nullopt;  // with its code and outcome; nothing: the call succeeded
   std::chrono::nanoseconds duration{0};       // all attempts and pauses; it ends when the report is made
+  // The key or prefix of a key-value call, without the client's key_prefix. For a transaction, it is the first key that
+  // it compares, or else uses. A recipe's keys begin with its name, or with "__" and its name. Empty for other calls.
+  std::string key = {};
 };
 
 // The header of the response to the latest blocking request of this thread, on any client. All zero if it failed.

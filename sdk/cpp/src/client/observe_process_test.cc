@@ -12,6 +12,7 @@
 
 #include "client/core.h"
 #include "conclave/client.h"
+#include "conclave/mutex.h"
 #include "conclave/session.h"
 #include "conclave/spdlog.h"
 #include "support/test_server.h"
@@ -74,6 +75,26 @@ TEST(Observe, ReportsEachCallInTheThreadThatMadeIt) {
     std::scoped_lock lock(mutex);
     return seen.back().report.method == "lease/keepalive" && seen.back().thread != std::this_thread::get_id();
   }));
+}
+
+TEST(Observe, NamesTheKeyOrRecipeOfEachCall) {
+  TestServer server;
+  std::vector<std::string> keys;
+  auto options = server.options();
+  options.key_prefix = "app/";
+  options.on_call = [&, caller = std::this_thread::get_id()](const CallReport& report) {
+    if (std::this_thread::get_id() == caller && report.method.starts_with("kv/")) keys.push_back(report.key);
+  };
+  const Client client = Client::open(options).or_throw();
+  (void)client.put("put", "").or_throw();
+  (void)client.range({.key = "range/", .prefix = true}).or_throw();
+  (void)client.del("del").or_throw();
+  (void)client.commit(Txn().when(compare::exists("compared")).then(op::del("used"))).or_throw();
+  (void)client.commit(Txn().then(op::txn(Txn().then(op::put("nested", ""))))).or_throw();
+  const Session session = Session::open(client, {.ttl = 60s}).or_throw();
+  const Lock lock = Mutex(session, "locks/a").lock().or_throw();
+  (void)lock.commit(Txn().then(op::put("fenced", ""))).or_throw();
+  EXPECT_EQ(keys, (std::vector<std::string>{"put", "range/", "del", "compared", "nested", lock.key(), lock.key()}));
 }
 
 TEST(Observe, CountsCallsForPrometheus) {

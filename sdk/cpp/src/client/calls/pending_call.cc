@@ -272,6 +272,7 @@ Error Cancellation::error() const { return source_.stop_requested() ? why_ : Cor
 PendingCall::PendingCall(std::shared_ptr<Core> core, Request request, const CallPolicy& policy)
     : core_(std::move(core)), request_(std::move(request)), policy_(policy) {
   report_.method = request_.method.name();
+  report_.key = std::move(request_.key);
 }
 
 Task<Result<Reply>> PendingCall::perform() {

@@ -18,17 +18,31 @@ struct Contents {
   bool read = false;
   bool serializable_read = false;
   bool many_keys = false;
+  std::string_view first_key = {};
 
+  void uses(std::string_view key) {
+    if (first_key.empty()) first_key = key;
+  }
   void operator()(const RangeOptions& range) {
+    uses(range.key);
     read = true;
     serializable_read = serializable_read || range.serializable;
     many_keys = many_keys || range.prefix || !range.range_end.empty();
   }
-  void operator()(const Op::Put& /*unused*/) { put = true; }
-  void operator()(const Op::Delete& /*unused*/) { del = true; }
+  void operator()(const Op::Put& op) {
+    uses(op.key);
+    put = true;
+  }
+  void operator()(const Op::Delete& op) {
+    uses(op.key);
+    del = true;
+  }
   void operator()(const std::shared_ptr<const Txn>& nested) { (*this)(*nested); }
   void operator()(const Txn& txn) {
-    for (const Compare& compare : txn.compares()) many_keys = many_keys || compare.prefix;
+    for (const Compare& compare : txn.compares()) {
+      uses(compare.key);
+      many_keys = many_keys || compare.prefix;
+    }
     for (const Op& op : txn.then_ops()) std::visit(*this, op.what);
     for (const Op& op : txn.otherwise_ops()) std::visit(*this, op.what);
   }
@@ -38,6 +52,7 @@ struct Contents {
 Result<Request> kv_request(const Method& method, Result<std::string> body, Effect effect, const Contents& contents) {
   if (!body) return fail(std::move(body.error()));
   Result<Request> request = Request{.method = method, .body = std::move(*body), .effect = effect};
+  request->key = contents.first_key;
   request->linearizable = contents.put || (contents.read && !contents.serializable_read);
   request->batchable = request->body.size() <= kBatchedBodyBytesMax && !contents.serializable_read &&
                        !(effect == Effect::kNone && contents.many_keys);
@@ -59,13 +74,14 @@ Result<Request> range_request(const KeySpace& keys, const RangeOptions& options)
 
 Result<Request> put_request(const KeySpace& keys, std::string_view key, std::string_view value,
                             const PutOptions& options, Effect effect) {
-  auto request = kv_request(method::kPut, encode_put(key, value, options, keys), effect, {.put = true});
+  auto request =
+      kv_request(method::kPut, encode_put(key, value, options, keys), effect, {.put = true, .first_key = key});
   if (request) request->returns_keys = options.prev_kv;
   return request;
 }
 
 Result<Request> delete_request(const KeySpace& keys, std::string_view key, const DeleteOptions& options) {
-  auto request = kv_request(method::kDelete, encode_delete(key, options, keys), Effect::kOnce, {});
+  auto request = kv_request(method::kDelete, encode_delete(key, options, keys), Effect::kOnce, {.first_key = key});
   if (request) request->linearizable = true;
   if (request) request->returns_keys = options.prev_kv;
   return request;

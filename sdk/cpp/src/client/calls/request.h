@@ -38,6 +38,7 @@ struct Request {
   // Of an envelope, as in its Ticket.
   std::uint64_t registration = 0;
   std::uint64_t sequence = 0;
+  std::string key = {};  // for its CallReport
 };
 
 // These fail with kInvalidArgument if the operation cannot be encoded.
