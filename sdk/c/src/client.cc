@@ -78,6 +78,18 @@ conclave_connection_state conclave_client_state(const conclave_client* client) {
   return client != nullptr ? static_cast<conclave_connection_state>(client->client.state()) : CONCLAVE_CLOSED;
 }
 
+struct conclave_metrics {
+  std::string text;
+};
+
+conclave_metrics* conclave_client_metrics(const conclave_client* client) {
+  return client != nullptr ? new conclave_metrics{client->client.metrics()} : nullptr;
+}
+conclave_str conclave_metrics_text(const conclave_metrics* metrics) {
+  return metrics != nullptr ? borrow(std::string_view(metrics->text)) : conclave_str{};
+}
+void conclave_metrics_free(conclave_metrics* metrics) { delete metrics; }
+
 conclave_code conclave_client_close(conclave_client* client, int64_t timeout_ms, conclave_error* error) {
   return guarded({{"client", client}}, error, [&]() -> Status { return client->client.close(call_of(timeout_ms)); });
 }

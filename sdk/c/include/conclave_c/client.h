@@ -60,6 +60,13 @@ CONCLAVE_API conclave_code conclave_client_open(const conclave_client_options* o
                                                 conclave_error* error);
 CONCLAVE_API conclave_connection_state conclave_client_state(const conclave_client* client);  // in memory
 
+// Returns the metrics of the client and its objects, which the caller frees, or NULL for NULL. It sends no request.
+typedef struct conclave_metrics conclave_metrics;
+CONCLAVE_API conclave_metrics* conclave_client_metrics(const conclave_client* client);
+// Returns them in Prometheus' text format, for a /metrics page.
+CONCLAVE_API conclave_str conclave_metrics_text(const conclave_metrics* metrics);
+CONCLAVE_API void conclave_metrics_free(conclave_metrics* metrics);
+
 // Ends everything made from this client (sessions are revoked, watches end), waits for that, and tells. Afterwards
 // every call gives CONCLAVE_FAILED_PRECONDITION.
 CONCLAVE_API conclave_code conclave_client_close(conclave_client* client, int64_t timeout_ms, conclave_error* error);

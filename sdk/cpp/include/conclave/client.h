@@ -126,8 +126,8 @@ class [[nodiscard]] Client {
 
   Result<ServerStatus> status(CallOptions call = {}) const;  // of the member in use
   ConnectionState state() const;                             // in memory
-  // Calls, attempts and their durations by method, sessions lost, state and members: Prometheus' text format, for a
-  // /metrics page. Names begin with conclave_client_; one client's alone.
+  // Returns the metrics of this client and its objects in Prometheus' text format, for a /metrics page. It sends no
+  // request. docs/reference/sdk-metrics.md lists them.
   std::string metrics() const;
 
   // Ends everything made from this client (sessions are revoked, watches end), waits for that as long as `call` allows,

@@ -167,14 +167,18 @@ std::string Core::metrics_text() {
   if (forked()) return {};
   MetricsText text;
   metrics_.write(text);
+  gauges_.write(text);
+  text.family("conclave_client_exactly_once", "gauge",
+              "1 if the cluster applies each write once; known after the first.");
+  if (identity_.support_is_known()) text.sample({}, identity_.supported() ? 1 : 0);
   text.family("conclave_client_state", "gauge", "1 for the state that the client is in.");
   for (const auto state : {ConnectionState::kConnecting, ConnectionState::kConnected, ConnectionState::kDegraded,
                            ConnectionState::kServingFromCache, ConnectionState::kClosed})
-    text.sample("state=\"" + std::string(to_string(state)) + "\"", connection_.state() == state ? 1 : 0);
+    text.sample(label("state", to_string(state)), connection_.state() == state ? 1 : 0);
   text.family("conclave_client_member_failed", "gauge", "1 for a member that failed and has not responded since.");
   const std::uint64_t failing = endpoints_.failing();
   for (const std::size_t i : endpoint_indexes(endpoints_.active()))
-    text.sample("endpoint=\"" + endpoints_.url(i) + "\"", static_cast<double>(failing >> i & 1));
+    text.sample(label("endpoint", endpoints_.url(i)), static_cast<double>(failing >> i & 1));
   text.family("conclave_client_callback_exceptions_total", "counter", "Application callbacks that threw an exception.");
   text.sample({}, static_cast<double>(callbacks_->thrown()));
   return text.take();

@@ -19,6 +19,7 @@
 #include "client/calls/request.h"
 #include "client/connection.h"
 #include "client/denials.h"
+#include "client/gauges.h"
 #include "client/history.h"
 #include "client/identity/identity.h"
 #include "client/members/endpoints.h"
@@ -116,6 +117,7 @@ class Core : public std::enable_shared_from_this<Core> {
   Probes& probes() { return *probes_; }
   Connection& connection() { return connection_; }
   Metrics& metrics() { return metrics_; }
+  Gauges& gauges() { return gauges_; }
   std::string metrics_text();
   const std::shared_ptr<CallbackPool>& callbacks() const { return callbacks_; }
   std::unique_ptr<CallbackQueue> callback_queue(std::string name) const;
@@ -187,6 +189,7 @@ class Core : public std::enable_shared_from_this<Core> {
   const std::function<void(const LogLine&)> log_;
   const std::function<void(const CallReport&)> on_call_;
   Metrics metrics_;
+  Gauges gauges_;
   Tuning tuning_;
   const std::shared_ptr<Secrets> secrets_;
   const std::shared_ptr<Login> login_;

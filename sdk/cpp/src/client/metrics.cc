@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
+
+#include "codec/utf8.h"
 
 namespace conclave::inline v1::internal {
 
@@ -14,15 +17,21 @@ constexpr std::array<double, 14> kLockSeconds{0.001, 0.0025, 0.005, 0.01, 0.025,
                                               0.25,  1,      2.5,   10,   30,    120,  600};
 
 std::string number_text(double value) {
+  if (std::isinf(value)) return "+Inf";
   char text[32];
-  return {text, std::to_chars(text, text + sizeof text, value, std::chars_format::general, 10).ptr};
-}
-
-std::string label(std::string_view name, std::string_view value) {
-  return std::string(name) + "=\"" + std::string(value) + "\"";
+  return {text, std::to_chars(text, text + sizeof text, value, std::chars_format::general, 15).ptr};  // fits a revision
 }
 
 }  // namespace
+
+std::string label(std::string_view name, std::string_view value) {
+  std::string text = std::string(name) + "=\"";
+  for (const char c : escape_controls(value)) {
+    if (c == '"' || c == '\\') text += '\\';
+    text += c;
+  }
+  return text + '"';
+}
 
 void MetricsText::family(std::string_view name, std::string_view type, std::string_view help) {
   name_ = name;
@@ -73,6 +82,16 @@ void Metrics::held(std::string_view kind, std::chrono::nanoseconds duration) {
   holds_.try_emplace(kind, kLockSeconds).first->second.add(duration);
 }
 
+void Metrics::acquired(std::string_view kind) {
+  const std::scoped_lock lock(mutex_);
+  losses_.try_emplace(kind);
+}
+
+void Metrics::lost(std::string_view kind) {
+  const std::scoped_lock lock(mutex_);
+  ++losses_[kind];
+}
+
 void Metrics::write(MetricsText& text) const {
   std::scoped_lock lock(mutex_);
   text.family("conclave_client_calls_total", "counter", "Finished calls.");
@@ -89,6 +108,8 @@ void Metrics::write(MetricsText& text) const {
     waits.write(text, label("kind", labels.first) + "," + label("result", labels.second));
   text.family("conclave_client_lock_hold_seconds", "histogram", "Time from an acquisition to its release.");
   for (const auto& [kind, holds] : holds_) holds.write(text, label("kind", kind));
+  text.family("conclave_client_locks_lost_total", "counter", "Locks, permits, claims and leaderships that were lost.");
+  for (const auto& [kind, count] : losses_) text.sample(label("kind", kind), static_cast<double>(count));
   text.family("conclave_client_sessions_lost_total", "counter", "Sessions that were lost unexpectedly.");
   text.sample({}, static_cast<double>(sessions_lost_.load()));
 }

@@ -16,6 +16,9 @@
 
 namespace conclave::inline v1::internal {
 
+// Returns name="value", with any bytes of `value` escaped.
+std::string label(std::string_view name, std::string_view value);
+
 // Writes one family after the other: its head, then its samples.
 class MetricsText {
  public:
@@ -50,6 +53,8 @@ class Metrics {
   // `kind` and `result` are literals.
   void waited(std::string_view kind, std::string_view result, std::chrono::nanoseconds duration);
   void held(std::string_view kind, std::chrono::nanoseconds duration);
+  void acquired(std::string_view kind);  // makes its count of losses appear, so that the first one is an increase
+  void lost(std::string_view kind);
   void write(MetricsText& text) const;
 
  private:
@@ -65,6 +70,7 @@ class Metrics {
   std::map<std::string_view, Calls> methods_;
   std::map<std::pair<std::string_view, std::string_view>, Histogram> waits_;
   std::map<std::string_view, Histogram> holds_;
+  std::map<std::string_view, std::uint64_t> losses_;
   std::atomic<std::uint64_t> sessions_lost_{0};
 };
 

@@ -90,6 +90,7 @@ class Reloader::Impl : public std::enable_shared_from_this<Impl> {
   std::shared_ptr<LayerFollower> source_;
   std::unique_ptr<ConfigApplier> applier_;
   std::uint64_t closer_ = 0;
+  std::shared_ptr<void> measured_;
   std::optional<ConfigView> applied_view_;  // for recheck(); the source's view may not have settled
 
   mutable std::mutex mutex_;
@@ -125,6 +126,8 @@ Status Reloader::Impl::start() {
   applier_ = std::make_unique<ConfigApplier>(core(), hooks_, reporters_);
   if (const auto read = applier_->refresh_identities(); !read) return fail(read.error());
   source_->start();
+  measured_ = core().gauges().add(weak_call(
+      this, [](const Impl& self, Readings& readings) { self.applier_->measure(readings, self.staleness()); }));
   closer_ = core().on_close([source = source_, reporters = reporters_, wake = weak_call(this, &Impl::wake_open)] {
     source->end();
     for (const auto& reporter : reporters) reporter->end();
@@ -196,6 +199,7 @@ Status Reloader::Impl::open() {
 void Reloader::Impl::end() {
   if (core().forked()) return;
   core().forget_close(closer_);
+  measured_ = nullptr;
   source_->end();
   for (const auto& reporter : reporters_) reporter->end();
   {

@@ -14,6 +14,16 @@ constexpr std::uint64_t kCanaryBit = 1;
 constexpr std::uint64_t kDriftBit = 2;
 constexpr int kReleaseShift = 2;
 
+constexpr Gauge kConfigRelease{"conclave_client_config_release", Gauge::Merge::kMin, "The release in use, or 0."};
+constexpr Gauge kConfigRevision{"conclave_client_config_revision", Gauge::Merge::kMin,
+                                "The revision of the configuration in use."};
+constexpr Gauge kConfigRejections{"conclave_client_config_rejections_total", Gauge::Merge::kSum,
+                                  "Rejected configurations, including canaries."};
+constexpr Gauge kConfigRejected{"conclave_client_config_rejected", Gauge::Merge::kMax,
+                                "1 while the live configuration is rejected."};
+constexpr Gauge kConfigStaleness{"conclave_client_config_staleness_seconds", Gauge::Merge::kMax,
+                                 "How far the configuration may be behind the cluster."};
+
 ConfigOffer live_offer(const ConfigView& view) {
   ConfigOffer offer{.revision = view.revision, .resets = view.resets};
   for (const ConfigView::Layer& layer : view.layers) {
@@ -103,6 +113,8 @@ std::optional<ConfigApplier::Choice> ConfigApplier::apply(const ConfigView& view
     last_good_.set(*running_);
   }
   record_rejections(refused, accepted);
+  rejections_ += choice.rejections.size();
+  rejecting_ = !accepted;
   return choice;
 }
 
@@ -239,7 +251,17 @@ void ConfigApplier::run(Offer offer) {
   const RunningRelease& own = offer.parts.back().release;
   release_ = static_cast<std::uint64_t>(own.number) << kReleaseShift | (own.canary ? kCanaryBit : 0) |
              (own.drift ? kDriftBit : 0);
+  revision_ = offer.revision;
   running_ = std::move(offer);
+}
+
+void ConfigApplier::measure(Readings& readings, std::chrono::milliseconds staleness) const {
+  const std::string labels = label("prefix", hooks_.prefix);
+  readings.add(kConfigRelease, labels, static_cast<double>(release().number));
+  readings.add(kConfigRevision, labels, static_cast<double>(number(revision_.load())));
+  readings.add(kConfigRejections, labels, static_cast<double>(rejections_));
+  readings.add(kConfigRejected, labels, rejecting_ ? 1 : 0);
+  readings.add_seconds(kConfigStaleness, labels, staleness);
 }
 
 RunningRelease ConfigApplier::release() const {

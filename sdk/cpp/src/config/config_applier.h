@@ -44,6 +44,7 @@ class ConfigApplier {
 
   std::shared_ptr<const void> snapshot() const;
   RunningRelease release() const;
+  void measure(Readings& readings, std::chrono::milliseconds staleness) const;
 
  private:
   using Offer = ConfigOffer;
@@ -81,6 +82,9 @@ class ConfigApplier {
   std::array<std::shared_ptr<const void>, 2> sets_ CONCLAVE_GUARDED_BY(mutex_);
   std::atomic<std::size_t> current_{0};
   std::atomic<std::uint64_t> release_{0};  // a packed RunningRelease, which a forked child reads without a lock
+  std::atomic<Revision> revision_{};
+  std::atomic<std::size_t> rejections_{0};
+  std::atomic<bool> rejecting_{false};  // the live keys
 
   SnapshotBuilder builder_{core_, hooks_};
   LastGoodConfig last_good_;

@@ -14,6 +14,13 @@ namespace {
 
 constexpr std::chrono::seconds kSaveEvery{1};
 
+constexpr Gauge kUsableInstances{"conclave_client_usable_instances", Gauge::Merge::kMin,
+                                 "Instances that a pick can return."};
+constexpr Gauge kUnknownInstances{"conclave_client_unknown_instances", Gauge::Merge::kMax,
+                                  "Instances whose health is unknown."};
+constexpr Gauge kListStaleness{"conclave_client_discovery_staleness_seconds", Gauge::Merge::kMax,
+                               "How far the list of instances may be behind the cluster."};
+
 constexpr const char* kInstancesFile = "conclave-instances";
 
 // A view must not start from the cache file of a service with the same name in another registry.
@@ -72,8 +79,20 @@ DiscoveryCore::DiscoveryCore(std::shared_ptr<Core> core, DiscoveryOptions option
       table_(options_.service, options_.protection, options_.prefix),
       settle_(options_.settle) {}
 
+void DiscoveryCore::measure(Readings& readings) const {
+  const std::string labels = label("service", options_.service);
+  readings.add_seconds(kListStaleness, labels, staleness());
+  const auto list = snapshot();
+  if (list->source == ViewSource::kNone) return;
+  readings.add(kUsableInstances, labels,
+               static_cast<double>(std::ranges::count_if(list->instances, &Instance::usable)));
+  readings.add(kUnknownInstances, labels,
+               static_cast<double>(std::ranges::count(list->instances, true, &Instance::health_unknown)));
+}
+
 void DiscoveryCore::start() {
   feed_->start();
+  measured_ = core_->gauges().add(weak_call(this, &DiscoveryCore::measure));
   if (options_.cache_file.empty()) return;
   core_->loop().at(core_->cache_due(), [weak = weak_from_this()] {
     const auto self = weak.lock();
@@ -91,6 +110,7 @@ void DiscoveryCore::close(Error why) {
 }
 
 void DiscoveryCore::end_callbacks() {
+  measured_ = nullptr;
   callbacks_->close();
   disk_->close();
 }

@@ -35,6 +35,7 @@ class DiscoveryCore final : public RegistrySink, public std::enable_shared_from_
  private:
   using Lock = std::unique_lock<std::mutex>;
 
+  void measure(Readings& readings) const;
   void on_outage(const Outage& outage) override;
   void on_list(RegistryKeys keys, std::vector<KeyValue> all) override;
   void on_events(RegistryKeys keys, const std::vector<Event>& events) override;
@@ -54,6 +55,7 @@ class DiscoveryCore final : public RegistrySink, public std::enable_shared_from_
   const std::unique_ptr<CallbackQueue> callbacks_;
   const std::unique_ptr<CallbackQueue> disk_;  // saves wait for no callback of the user's
   const std::shared_ptr<RegistryFeed> feed_;
+  std::shared_ptr<void> measured_;  // set by start()
 
   mutable std::mutex mutex_;
   Condition changed_;

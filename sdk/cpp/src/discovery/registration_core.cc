@@ -1,6 +1,7 @@
 #include "discovery/registration_core.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "client/calls/waits.h"
@@ -13,6 +14,12 @@ namespace {
 
 constexpr std::chrono::milliseconds kIdlePoll{50};
 constexpr const char* kChangeUnconfirmed = "timed out waiting for the cluster to confirm the registration change";
+
+constexpr Gauge kRegistrations{"conclave_client_registrations", Gauge::Merge::kSum,
+                               "This program's instances, by the state of their registration."};
+constexpr Gauge kRegistrationHealth{"conclave_client_registration_health", Gauge::Merge::kSum,
+                                    "This program's instances, by the result of their health check."};
+constexpr std::array kStateLabels{"registering", "registered", "displaced", "draining"};  // as in RegistrationState
 
 // Of two registrations of one ID. The text decides what the clock does not.
 bool started_later(const Instance& a, const Instance& b) {
@@ -31,7 +38,20 @@ std::shared_ptr<RegistrationCore> RegistrationCore::create(const std::shared_ptr
       std::make_shared<OwnOverride>(core, std::move(override_key),
                                     OwnOverride::Hooks{weak_call(self.get(), &RegistrationCore::on_override),
                                                        weak_call(self.get(), &RegistrationCore::wake_keeper)});
+  self->measured_ = core->gauges().add(weak_call(self.get(), &RegistrationCore::measure));
   return self;
+}
+
+void RegistrationCore::measure(Readings& readings) const {
+  const MutexGuard lock(mutex_);
+  if (progress_.is_final()) return;
+  const std::string service = label("service", record_.service) + ",";
+  for (std::size_t i = 0; i < kStateLabels.size(); ++i)
+    readings.add(kRegistrations, service + label("state", kStateLabels.at(i)),
+                 i == std::to_underlying(progress_.state) ? 1 : 0);
+  for (const HealthLevel level : {HealthLevel::kPassing, HealthLevel::kWarning, HealthLevel::kCritical})
+    readings.add(kRegistrationHealth, service + label("health", to_string(level)),
+                 health_known_ && record_.health.level == level ? 1 : 0);
 }
 
 RegistrationCore::RegistrationCore(std::shared_ptr<Core> core, std::weak_ptr<KeyKeeper> keeper, Instance record,

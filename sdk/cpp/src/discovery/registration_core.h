@@ -74,6 +74,7 @@ class RegistrationCore final : public LeasedKey, public std::enable_shared_from_
   void on_end(End end) override CONCLAVE_EXCLUDES(mutex_);
   void on_override(const std::string& value) CONCLAVE_EXCLUDES(mutex_);
 
+  void measure(Readings& readings) const CONCLAVE_EXCLUDES(mutex_);
   Progress progress() const CONCLAVE_EXCLUDES(mutex_);
   Result<std::uint64_t> apply_update(const std::function<void(Instance&)>& edit) CONCLAVE_EXCLUDES(mutex_);
   Error update_error(const Progress& now) const;
@@ -93,6 +94,7 @@ class RegistrationCore final : public LeasedKey, public std::enable_shared_from_
   const std::string id_;
   const OnStray on_stray_;
   std::shared_ptr<OwnOverride> own_override_;  // set by create()
+  std::shared_ptr<void> measured_;             // likewise
   Condition changed_;
 
   mutable AnnotatedMutex mutex_;

@@ -12,7 +12,12 @@ namespace conclave::inline v1::internal {
 
 namespace {
 constexpr std::chrono::milliseconds kLossSignalledWithin{100};  // longer only behind a slow stop callback
-}
+
+constexpr Gauge kLocksHeld{"conclave_client_locks_held", Gauge::Merge::kSum,
+                           "Locks, permits, claims and leaderships that are held."};
+constexpr Gauge kOldestHold{"conclave_client_lock_oldest_hold_seconds", Gauge::Merge::kMax,
+                            "How long the oldest of them has been held."};
+}  // namespace
 
 Ownership::Ownership(const Holds& holds, MaxHold max_hold)
     : session_(holds.front()->session().shared_from_this()),
@@ -28,7 +33,16 @@ Ownership::Ownership(const Holds& holds, MaxHold max_hold)
   }
 }
 
+void Ownership::measure(Readings& readings) const {
+  if (!held()) return;
+  const std::string labels = label("kind", metric_kind(kind_));
+  readings.add(kLocksHeld, labels, 1);
+  readings.add_seconds(kOldestHold, labels, std::chrono::floor<std::chrono::milliseconds>(BootClock::now() - since_));
+}
+
 void Ownership::start() {
+  session_->core().metrics().acquired(metric_kind(kind_));
+  measured_ = session_->core().gauges().add(weak_call(this, &Ownership::measure));
   callbacks_.emplace_back(session_->lost(), weak_call(this, &Ownership::on_session_lost));
   for (const std::stop_token& vanished : vanished_)
     callbacks_.emplace_back(vanished, weak_call(this, &Ownership::gone));
@@ -65,6 +79,7 @@ void Ownership::on_list(const Listing& listing) {
 
 void Ownership::log_loss() {
   if (session_->closed() || loss_logged_.exchange(true)) return;
+  session_->core().metrics().lost(metric_kind(kind_));
   std::string names;
   for (const LockKey& key : keys_) names += (names.empty() ? "" : ", ") + quote_name(key.name);
   session_->core().log(LogLevel::kWarning, name_of(kind_) + names + " was lost: " + why());

@@ -36,7 +36,7 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
 
   // For a call that is about to return kAborted: afterwards, held() is false and lost() has fired.
   Task<void> await_loss();
-  // Logs a warning, unless it has done so before or the program has closed the session.
+  // Logs a warning and counts the loss, unless it has done so before or the program has closed the session.
   void log_loss();
 
   // Reports the loss, unless the ownership has ended or is suspended.
@@ -50,6 +50,7 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
   SessionCore& session() const { return *session_; }
 
  private:
+  void measure(Readings& readings) const;
   void follow() CONCLAVE_EXCLUDES(mutex_);
   void on_list(const Listing& listing);
   void on_session_lost();
@@ -57,6 +58,7 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
   const std::shared_ptr<SessionCore> session_;
   const std::vector<LockKey> keys_;
   const HoldKind kind_;
+  const TimePoint since_ = BootClock::now();
   const MaxHold max_hold_;
   const TimePoint due_at_ = max_hold_ ? after(*max_hold_) : kNever;
   std::vector<WatchOptions> watches_;
@@ -74,6 +76,7 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
   std::shared_ptr<Follower> follower_ CONCLAVE_GUARDED_BY(mutex_);
 
   std::list<std::stop_callback<std::function<void()>>> callbacks_;  // set by start()
+  std::shared_ptr<void> measured_;                                  // likewise
 };
 
 }  // namespace conclave::inline v1::internal

@@ -65,6 +65,10 @@ class AsyncClient(AsyncResource[Client]):
         """Like Client.state."""
         return self._inner.state
 
+    def metrics(self) -> str:
+        """Like Client.metrics."""
+        return self._inner.metrics()
+
     get = awaitable(kv.get)
     get_prefix = awaitable(kv.get_prefix)
     put = awaitable(kv.put)

@@ -13,7 +13,7 @@ from typing import Any, Self
 from ._calls import Call, Wait, on_thread
 from ._client_events import StateListener, flush_client_events, receive_client_events
 from ._durations import Deadline, milliseconds, ttl_of
-from ._native import File, Pointer, create, invoke, lib, options
+from ._native import File, Pointer, create, invoke, lib, options, owned, to_str
 from ._operations import blocking, operation_of
 from ._relay import callback_of, require_real_threads
 from ._reports import Caller, logger
@@ -106,6 +106,16 @@ class Connection(Resource):
         if (pointer := self._pointer) is not None and self._is_open():
             return ConnectionState(lib.conclave_client_state(pointer))
         return ConnectionState.CLOSED
+
+    def metrics(self) -> str:
+        """Returns the metrics of the client and its objects in Prometheus' text format, without sending a request.
+
+        A closed client has none. `conclave_sdk.prometheus.Collector` adds them to those of prometheus_client.
+        """
+        if (pointer := self._pointer) is None or not self._is_open():
+            return ""
+        metrics = owned("metrics", lib.conclave_client_metrics(pointer))
+        return to_str(lib.conclave_metrics_text(metrics))
 
     @blocking
     async def close(self, timeout: float | None = None) -> None:

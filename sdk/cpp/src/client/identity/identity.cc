@@ -101,6 +101,11 @@ bool Identity::supported() const {
   return support_ == Support::kYes || support_ == Support::kDoubted;
 }
 
+bool Identity::support_is_known() const {
+  const MutexGuard lock(mutex_);
+  return support_ != Support::kUnknown;
+}
+
 bool Identity::is_registration_due() const {
   return support_ == Support::kNo ? BootClock::now() >= recheck_at_ : support_ == Support::kDoubted || id_.empty();
 }

@@ -61,6 +61,7 @@ class Identity {
 
   // As the cluster last said. False before it was asked.
   bool supported() const CONCLAVE_EXCLUDES(mutex_);
+  bool support_is_known() const CONCLAVE_EXCLUDES(mutex_);
   bool registration_due() const CONCLAVE_EXCLUDES(mutex_);
 
   void registered(std::string id) CONCLAVE_EXCLUDES(mutex_);
