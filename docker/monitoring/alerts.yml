@@ -257,3 +257,56 @@ groups:
           action: >-
             Run a gateway whose --check-networks contains their addresses, or add one if the gateways are overloaded.
             Until then, the instances are critical if probed ones of their service pass, and otherwise keep their last health.
+
+      # The remaining rules use the metrics of applications, in any job.
+      - alert: ConclaveConfigRejected
+        expr: >-
+          conclave_client_config_rejected == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} rejects the live configuration of {{ $labels.prefix }}, and keeps older values.'
+          action: >-
+            Read the reason in conclavectl config status or in the log of the instance. Publish a correction, or roll back.
+
+      - alert: ConclaveViewStale
+        expr: >-
+          conclave_client_config_staleness_seconds > 60 or conclave_client_discovery_staleness_seconds > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} gets no changes of {{ $labels.prefix }}{{ $labels.service }}.'
+          action: >-
+            Check its connection to the cluster and its permissions. Its log names the cause.
+
+      - alert: ConclaveInstanceOutOfRotation
+        expr: >-
+          conclave_client_registrations{state=~"registering|displaced"} > 0
+          or conclave_client_registration_health{health="critical"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The instance of {{ $labels.service }} on {{ $labels.instance }} is {{ $labels.state }}{{ $labels.health }}.'
+          action: >-
+            Read its log. Repair the failing health check or the connection, or give a displaced instance its own ID.
+
+      - alert: ConclaveNoUsableInstance
+        expr: >-
+          conclave_client_usable_instances == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has no usable instance of {{ $labels.service }} to call.'
+          action: >-
+            Run conclavectl service show for that service. Start or repair its instances, or check the filter of the caller.
+
+      - alert: ConclaveLockHeldLong
+        expr: >-
+          conclave_client_lock_oldest_hold_seconds{kind!~"leadership|barrier"} > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has held a {{ $labels.kind }} for {{ $value | humanizeDuration }}.'
+          action: >-
+            Find a lock with conclavectl locks, and a claim below __QUEUE/claims/. If its holder hangs, restart that
+            program and set a max_hold.

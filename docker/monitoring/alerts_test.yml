@@ -336,3 +336,58 @@ tests:
       - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveInstancesUnprobed", alertstate="firing"}[1h]))
         eval_time: 30m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveConfigRejected
+    interval: 1m
+    input_series:
+      - {series: 'conclave_client_config_rejected{instance="bad"}', values: 1x30}
+      - {series: 'conclave_client_config_rejected{instance="good"}', values: 0 1 1 0x27}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveConfigRejected", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveViewStale
+    interval: 1m
+    input_series:
+      - {series: 'conclave_client_config_staleness_seconds{instance="bad", prefix="p/"}', values: 0+60x30}
+      - {series: 'conclave_client_discovery_staleness_seconds{instance="bad", service="s"}', values: 0+60x30}
+      - {series: 'conclave_client_config_staleness_seconds{instance="good", prefix="p/"}', values: 0 60 120 0x27}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveViewStale", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 2}]
+
+  - name: ConclaveInstanceOutOfRotation
+    interval: 1m
+    input_series:
+      - {series: 'conclave_client_registrations{instance="bad", state="registering"}', values: 1x30}
+      - {series: 'conclave_client_registrations{instance="bad", state="displaced"}', values: 1x30}
+      - {series: 'conclave_client_registration_health{instance="bad", health="critical"}', values: 1x30}
+      - {series: 'conclave_client_registrations{instance="good", state="draining"}', values: 1x30}
+      - {series: 'conclave_client_registration_health{instance="good", health="critical"}', values: 1 1 0x28}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveInstanceOutOfRotation", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 3}]
+
+  - name: ConclaveNoUsableInstance
+    interval: 1m
+    input_series:
+      - {series: 'conclave_client_usable_instances{instance="bad"}', values: 0x30}
+      - {series: 'conclave_client_usable_instances{instance="good"}', values: 1 0 1x28}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveNoUsableInstance", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ConclaveLockHeldLong
+    interval: 1m
+    input_series:
+      - {series: 'conclave_client_lock_oldest_hold_seconds{instance="bad", kind="mutex"}', values: 0+60x30}
+      - {series: 'conclave_client_lock_oldest_hold_seconds{instance="good", kind="mutex"}', values: 300x30}
+      - {series: 'conclave_client_lock_oldest_hold_seconds{instance="good", kind="leadership"}', values: 0+60x30}
+    promql_expr_test:
+      - expr: count by (instance) (last_over_time(ALERTS{alertname="ConclaveLockHeldLong", alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]

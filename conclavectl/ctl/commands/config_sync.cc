@@ -13,6 +13,7 @@
 
 #include "conclave/config.h"
 #include "ctl/cli/context.h"
+#include "ctl/commands/metrics_server.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
 #include "ctl/process/waiting.h"
@@ -132,6 +133,8 @@ void run_config_sync(Context& context, const Arguments& arguments) {
   const std::string prefix = complete_sync_prefix(arguments.positional[0]);
   if (prefix.empty() || arguments.positional[1].empty())
     throw Failure(Exit::kBadArguments, "PREFIX and DIR must not be empty");
+  if (arguments.flag("once") && arguments.given("metrics-listen"))
+    throw Failure(Exit::kBadArguments, "--metrics-listen cannot be used with --once");
   conclave::ConfigOptions<bool> options = read_sync_source(arguments, prefix);
   const std::stop_token stop = context.stop();
   FileSync files({.prefix = prefix,
@@ -147,6 +150,7 @@ void run_config_sync(Context& context, const Arguments& arguments) {
   std::signal(SIGPIPE, SIG_IGN);  // a closed log must not end the program
   conclave::Client client = open_sync_client(context);
   {
+    const auto metrics = serve_client_metrics(arguments, client);
     options.bind = [&files](const conclave::ConfigSet& set) {
       auto applied = files.apply(set);
       // The reloader puts the prefix in front, and expects the name of a key to follow it.
@@ -193,6 +197,7 @@ Command config_sync_command() {
             .help = "Decrypt each key NAME.age into NAME with these keys of age-keygen"},
            {.name = "inherits", .value = "PREFIX", .help = "A lower layer; repeatable, and later ones win"},
            {.name = "label", .value = "KEY=VALUE", .help = "Report adoption with this label; may be repeated"},
+           {.name = "metrics-listen", .value = "HOST:PORT", .help = "Serve Prometheus metrics at this address"},
            {.name = "mode",
             .value = "OCTAL",
             .help = "Permissions of the files; by default unchanged, and 0600 in a new directory or with --identity"},

@@ -31,6 +31,12 @@ void run_doctor(Context& context, const Arguments& arguments) {
   };
   for (const auto& [check, finding] : run_checks(survey)) add(check, finding);
   flush_output();  // the scan may take a while
+  const auto serves_reads = [](const MemberSurvey& found) {
+    return found.status && found.read_error.empty() && found.stall.empty() && !found.awaits_auth;
+  };
+  if (!survey.error && std::ranges::any_of(survey.members, serves_reads)) {
+    for (const Finding& finding : check_releases(context.client())) add("releases", finding);
+  }
   if (const auto finding = check_usage(context, survey)) add("usage", *finding);
   if (context.json()) print_json(list);
   flush_output();
@@ -42,7 +48,8 @@ std::vector<Command> doctor_commands() {
   return {{.name = "doctor",
            .summary = "Check every member, and say what to do about problems",
            .details = "Checks the quorum, alarms, lag, disk latency, space, versions, certificate expiry, open access, "
-                      "backups and heavy clients. If the quota is nearly full, it reads the keys for up to 20 s to "
+                      "backups, heavy clients and rejected releases. If the quota is nearly full, it reads the keys "
+                      "for up to 20 s to "
                       "name the largest "
                       "prefixes. It changes nothing. The exit code is 1 if a finding is critical.",
            .example = "conclavectl doctor\nconclavectl doctor --strict -w json",

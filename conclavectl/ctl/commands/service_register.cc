@@ -12,6 +12,7 @@
 
 #include "conclave/registry.h"
 #include "ctl/cli/context.h"
+#include "ctl/commands/metrics_server.h"
 #include "ctl/commands/service_options.h"
 #include "ctl/output/failure.h"
 #include "ctl/output/text.h"
@@ -161,6 +162,7 @@ void run_service_register(Context& context, const Arguments& arguments) {
   context.report_warnings();
   const std::stop_token stop = context.stop();
   const conclave::Client client = conclave::Client::open(context.options()).or_throw();
+  const auto metrics = serve_client_metrics(arguments, client);
   conclave::Registry registry(client, {.ttl = std::chrono::seconds(arguments.integer("ttl"))});
   auto added = registry.add(std::move(service));
   if (!added) throw Failure(Exit::kBadArguments, added.error().message);
@@ -228,6 +230,7 @@ Command service_register_command() {
                    .help = "Time between SIGTERM and SIGKILL for processes that outlive a terminated COMMAND",
                    .fallback = "2s"},
                   {.name = "meta", .value = "KEY=VALUE", .help = "Metadata entry; may be repeated"},
+                  {.name = "metrics-listen", .value = "HOST:PORT", .help = "Serve Prometheus metrics at this address"},
                   {.name = "no-wait", .help = "Do not wait for ADDRESS: it is UDP, or unreachable from this host"},
                   {.name = "tag", .value = "TEXT", .help = "Tag of the instance; may be repeated"},
                   {.name = "ttl",

@@ -17,7 +17,7 @@ struct Finding {
   std::string advice = {};
 };
 
-// Every check but check_login() returns at least one finding.
+// Every check but check_login() and check_releases() returns at least one finding.
 using Findings = std::vector<Finding>;
 
 struct CheckedFinding {
@@ -39,6 +39,9 @@ Findings check_versions(const Survey& survey);
 
 // clients.cc: from the warnings of the members.
 Findings check_clients(const Survey& survey);
+
+// release_checks.cc: from the reports of instances. It finds only problems, and skips what the user may not read.
+Findings check_releases(const conclave::Client& client);
 
 // member_checks.cc: mostly from the members' metrics.
 Findings check_disk_latency(const Survey& survey);

@@ -1,6 +1,7 @@
 """monitoring_test.py PROGRAM [unittest arguments]: docker/monitoring, checked by promtool and a real Prometheus."""
 import contextlib
 import http.client
+import itertools
 import json
 import math
 import re
@@ -86,7 +87,9 @@ class Scraped(unittest.TestCase):
         dashboard = json.loads((STACK / "grafana" / "conclave.json").read_text())
         selector, label = re.fullmatch(r"label_values\((.*), (\w+)\)", dashboard["templating"]["list"][1]["query"]).groups()
         (job,) = self.api(f"label/{label}/values", **{"match[]": selector})
-        panels = [panel for panel in dashboard["panels"] if panel["type"] != "row"]
+        # sdk/python/tests/metrics_test.py checks the last row, and the rules that name no job.
+        of_members = itertools.takewhile(lambda panel: panel["title"] != "Applications", dashboard["panels"])
+        panels = [panel for panel in of_members if panel["type"] != "row"]
         self.assertTrue(panels and all(panel["targets"] for panel in panels))
 
         def has_data(expression):
@@ -103,7 +106,7 @@ class Scraped(unittest.TestCase):
                 eventually(lambda e=expression: has_data(e), 30, f"{panel['title']}: {expression} returns data")
 
     def test_every_metric_of_a_rule_exists_on_every_member(self):
-        for rule in self.rules():
+        for rule in self.rules()[:ALERTS.index("ConclaveConfigRejected")]:
             selectors = re.findall(r"\b(?:up\b|(?:etcd|conclave|os|process|grpc)_\w+)(?:\{[^}]*\})?", rule["query"])
             self.assertTrue(selectors, rule["name"])
             for selector in selectors:
