@@ -10,6 +10,11 @@ set_tests_properties(python_wheel PROPERTIES FIXTURES_SETUP python_wheel LABELS 
 add_test(NAME python_install COMMAND ${CONCLAVE_NICE} ${install} ${work}/wheel ${work}/dist)
 set_tests_properties(python_install PROPERTIES FIXTURES_SETUP python_sdk FIXTURES_REQUIRED python_wheel LABELS network
                                                ${CONCLAVE_CPU_BOUND})
+add_executable(claim_worker_cpp claim_worker.cc)
+target_link_libraries(claim_worker_cpp PRIVATE conclave::sdk)
+add_executable(claim_worker_c claim_worker.c)
+target_link_libraries(claim_worker_c PRIVATE conclave::c)
+set_target_properties(claim_worker_cpp claim_worker_c PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 file(GLOB tests CONFIGURE_DEPENDS *_test.py)
 foreach(test ${tests})
   cmake_path(GET test STEM name)
@@ -20,3 +25,6 @@ endforeach()
 
 conclave_long_test(long_python_from_git ${CMAKE_COMMAND} -E env ${environment} sh -c [["$@" && "$3/bin/python" -m pytest "$0"]]
                    ${here} ${install} ${work}/git --git)
+conclave_long_test(long_claim_faults ${CMAKE_COMMAND} -E env ${environment} CONCLAVE_TEST_FAULTS=100
+                   ${work}/wheel/bin/python -m pytest -s ${here}/claim_faults_test.py)
+set_tests_properties(long_claim_faults PROPERTIES FIXTURES_REQUIRED python_sdk)
