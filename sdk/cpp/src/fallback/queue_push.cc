@@ -6,6 +6,7 @@
 #include "client/calls/waits.h"
 #include "client/core.h"
 #include "fallback/receipts.h"
+#include "runtime/random.h"
 
 namespace conclave::inline v1::internal {
 
@@ -45,10 +46,13 @@ class QueuePush {
     auto stored = co_await send_request(core_, std::move(put), Purpose::kApplication, limit_);
     if (stored) co_return Status();
     if (stored.error().outcome != Outcome::kMayHaveHappened) co_return fail(std::move(stored.error()));
-    // This put fails unless the item exists, and needs no read permission.
-    const Txn touch = Txn().then(op::put(key_, "", {.ignore_value = true}));
-    const auto touched = co_await commit_repeatable(core_, touch, limit_);
-    if (touched) co_return Status();
+    // This needs no read permission, and always fails: for the missing item, or else for the missing lease. Rewriting
+    // the item would end its claim.
+    const LeaseId missing{static_cast<std::int64_t>(random_number() >> 1U | 1U)};
+    const Txn probe =
+        Txn().then(op::put(key_, "", {.ignore_value = true}), op::put(key_ + "-", "", {.lease = missing}));
+    const auto probed = co_await commit_repeatable(core_, probe, limit_);
+    if (!probed && probed.error().code == Code::kNotFound) co_return Status();
     const auto has_events = [](const WatchBatch& batch) { return !batch.events.empty(); };
     const auto found = co_await find_change(core_, item, limit_.until(after(core_.step_timeout())), has_events);
     if (found) co_return Status();

@@ -199,6 +199,7 @@ TEST_F(LostResponseInFallback, APushWithoutReceiptsIsConfirmedButNeverRepeated) 
   const auto pop = [&] { EXPECT_EQ(consumer.try_pop().or_throw(), kPayload); };
   lose_response();
   writer.push(kPayload).or_throw();
+  EXPECT_EQ(root.range({.key = "q/", .prefix = true}).or_throw().kvs.at(0).version, 1);
   pop();
   lose_response(pop);
   reader.push(kPayload).or_throw();

@@ -29,11 +29,7 @@ class QueueWorkload final : public Workload {
 
   void check() override {
     for (const CallRecord* push : pushes_) {
-      sim_.check_outcome(*push, [&](const History& history) {
-        auto puts = history.puts(items_, push->id);
-        if (!push->identified) std::erase_if(puts, [](const Change* put) { return !put->creates(); });
-        return puts;
-      });
+      sim_.check_outcome(*push, [&](const History& history) { return history.puts(items_, push->id); });
     }
     std::vector<Removal> removals = find_removals();
     // Each pop takes the latest removal that it can have made. One that began earlier has more left to choose from.
