@@ -27,7 +27,7 @@ void set_revision(OpResult& result, Revision revision) {
   auto* txn = std::get_if<TxnResult>(&result.value);
   if (txn == nullptr) return;
   for (OpResult& part : txn->results)
-    if (auto* nested = std::get_if<TxnResult>(&part.value)) nested->revision = revision;
+    if (part.txn() != nullptr) set_revision(part, revision);
 }
 
 // Each function consumes one value of any type, and returns false if the cursor does.

@@ -103,8 +103,8 @@ inline void read_result(const Json& json, ResponseType type, Revision revision, 
       unknown = unknown || known == item.members().end();
       if (known == item.members().end()) continue;
       const Revision own{known->second["header"]["revision"].integer()};
-      read_result(known->second, type_of(known->first), own, part, unknown);
-      if (auto* nested = std::get_if<TxnResult>(&part.value)) nested->revision = revision;
+      read_result(known->second, type_of(known->first), type_of(known->first) == ResponseType::kTxn ? revision : own,
+                  part, unknown);
     }
   }
 }
