@@ -84,12 +84,12 @@ def test_a_forked_child_gets_the_states_of_its_own_connection(run_python):
         """).stdout == "CONNECTED\nCONNECTED CONNECTED\n"
 
 
-def test_a_readiness_probe_needs_no_other_call_also_if_the_cluster_starts_later(server):
+def test_a_readiness_probe_needs_no_other_call_also_if_the_cluster_starts_later(server, caplog):
     with Client() as client:
         eventually(lambda: client.state is ConnectionState.CONNECTED, 60, "the client is connected")
     server.kill()
-    with Client(timeout=0.1) as early:
+    with Client() as early:
         assert early.state is ConnectionState.CONNECTING
-        eventually(lambda: early._first_contact.failed, 60, "its first request has failed")
+        eventually(lambda: f":{server.port} failed" in caplog.text, 60, "its first probe has failed")
         server.start()
         eventually(lambda: early.state is ConnectionState.CONNECTED, 60, "the client is connected")

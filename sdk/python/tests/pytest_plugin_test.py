@@ -88,11 +88,13 @@ def test_the_variables_of_the_developer_are_hidden_and_then_restored(run_pytest,
 
 def test_a_client_from_the_import_fails_the_test_and_sends_nothing(run_pytest, client):
     output = run_pytest("""
-        import asyncio, contextlib
+        import asyncio, concurrent.futures, contextlib
         unused, used, awaited = Client(timeout=30), Client(timeout=30), AsyncClient(timeout=30)
         mutex, lock = unused.mutex("locks/a"), used.lock("locks/b")
         config = used.config("config/", parse=dict)
+        pool = concurrent.futures.ThreadPoolExecutor(thread_name_prefix="conclave-worker")
         @pytest.mark.parametrize("use", [
+            lambda: pool.submit(used.put, "k/thread", "").result(),
             lambda: unused.put("k/put", ""), mutex.acquire, lambda: lock.commit(Put("k/commit", "")),
             lambda: used.register("s", "::1", 1), lambda: used.queue("k/queue").get(timeout=0),
             lambda: asyncio.run(awaited.put("k/async", "")), lock.close, used.close, lambda: config.value])
@@ -118,7 +120,7 @@ def test_a_client_from_the_import_fails_the_test_and_sends_nothing(run_pytest, c
         def test_without_the_fixture():
             lock.commit_and_unlock(Put("k/intended", ""))
         """, status=pytest.ExitCode.TESTS_FAILED)
-    assert "12 passed, 10 errors" in output and "test_app.py:5, before the test's own server started" in output, output
+    assert "13 passed, 11 errors" in output and "test_app.py:5, before the test's own server started" in output, output
     assert [kv.key for kv in client.get_prefix("k/")] == ["k/intended"]
 
 

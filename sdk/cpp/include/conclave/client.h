@@ -75,7 +75,7 @@ struct ClientOptions {
   // (keepalives, ...) on a callback thread. Calls made inside it are not reported.
   std::function<void(const CallReport&)> on_call = nullptr;
   // On a callback thread, when state() has changed; a short change may go unnoticed. With it the members are asked at
-  // once, without it by the first call.
+  // once, without it by the first call or state().
   std::function<void(ConnectionState, const std::string& why)> on_state = nullptr;
 
   // Reads the cluster's member list every 30 s, and also uses the advertised client URLs that respond. Leave it off if

@@ -179,7 +179,11 @@ Result<ServerStatus> Client::status(CallOptions call) const {
   return status;
 }
 
-ConnectionState Client::state() const { return handle_->core()->connection().state(); }
+ConnectionState Client::state() const {
+  internal::Connection& connection = handle_->core()->connection();
+  connection.connect();
+  return connection.state();
+}
 
 std::string Client::metrics() const { return handle_->core()->metrics_text(); }
 

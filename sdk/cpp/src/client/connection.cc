@@ -21,7 +21,11 @@ constexpr std::chrono::minutes kDnsWarningInterval{5};
 
 void Connection::start() {
   core_.loop().at(after(kPingAfter), weak_call(&core_, [](Core& core) { core.connection().monitor(); }));
-  if (!on_state_) return;
+  if (on_state_) connect();
+}
+
+void Connection::connect() {
+  if (core_.closed() || connect_called_.exchange(true) || core_.endpoints().heard_at() != TimePoint{}) return;
   for (const std::size_t i : endpoint_indexes(core_.endpoints().active())) look_at(i);
 }
 

@@ -28,6 +28,8 @@ class Connection {
       : core_(core), on_state_(std::move(on_state)), queue_(std::move(queue)) {}
 
   void start();  // with a listener the members are asked at once
+  // Probes the members in the background, once, unless a member has responded to the client before.
+  void connect();
   ConnectionState state() const;
   void changed();  // something that state() looks at
   // An attempt that began at `sent_at` was abandoned without a response, at a time that its caller chose. That is no
@@ -55,6 +57,7 @@ class Connection {
   const std::unique_ptr<CallbackQueue> queue_;
   ConnectionState told_ = ConnectionState::kConnecting;  // by the queue only
   std::atomic<int> cached_views_{0};
+  std::atomic<bool> connect_called_{false};
   std::atomic<bool> looking_{false};             // a timer is set
   std::atomic<std::uint64_t> probe_planned_{0};  // endpoints
   TimePoint next_dns_warning_{};                 // timer thread only

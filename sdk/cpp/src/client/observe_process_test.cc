@@ -117,6 +117,18 @@ TEST(Observe, CountsCallsForPrometheus) {
   EXPECT_NE(text.find("conclave_client_member_failed{endpoint=\"" + server.endpoint() + "\"} 0\n"), std::string::npos);
 }
 
+TEST(Observe, ReadingTheStateConnectsAnUnusedClient) {
+  TestServer server;
+  const Client client = server.client();
+  EXPECT_TRUE(eventually([&] { return client.state() == ConnectionState::kConnected; }));
+  server.kill();
+  const Client early = server.client();
+  EXPECT_EQ(early.state(), ConnectionState::kConnecting);
+  ASSERT_TRUE(eventually([&] { return Access::core(early).endpoints().failing() != 0; }));
+  server.start();
+  EXPECT_TRUE(eventually([&] { return early.state() == ConnectionState::kConnected; }));
+}
+
 TEST(Observe, TellsTheStateOfTheConnection) {
   TestServer server;
   std::mutex mutex;

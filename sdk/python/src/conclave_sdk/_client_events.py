@@ -10,10 +10,9 @@ from queue import SimpleQueue
 from ._calls import Call
 from ._durations import Deadline
 from ._native import Pointer, ffi, lib
-from ._relay import Relay, notify
+from ._relay import BackgroundThread, Relay, notify
 from ._reports import logger
 
-_LISTENER_NAME = "conclave-state"
 _relays: dict[int, Relay] = {}  # by process
 _listeners: dict[int, StateListener] = {}
 _numbers = itertools.count(1)
@@ -26,7 +25,7 @@ class StateListener:
         self._number = next(_numbers)
         self.user: Pointer = ffi.cast("void *", self._number)  # for conclave_relay_state
         self.changes: SimpleQueue[tuple[int, str]] = SimpleQueue()
-        threading.Thread(target=self._serve, args=(callback,), name=_LISTENER_NAME, daemon=True).start()
+        BackgroundThread("state", self._serve, callback).start()
         _listeners[self._number] = self
 
     def close(self) -> None:
@@ -70,7 +69,7 @@ def flush_client_events() -> None:
     """Gives the remaining lines and states a moment to arrive, and drops all later ones."""
     deadline = Deadline(1)
     for thread in threading.enumerate():
-        if thread.name == _LISTENER_NAME:
+        if isinstance(thread, BackgroundThread) and thread.name == "conclave-state":
             thread.join(deadline.left)
     if relay := _relays.get(os.getpid()):
         relay.stop()

@@ -17,6 +17,13 @@ from .errors import Code, Error, Outcome
 Response = tuple[int, str]  # a status and a reason
 
 
+class BackgroundThread(threading.Thread):
+    """A daemon thread of the SDK."""
+
+    def __init__(self, name: str, work: Callable[..., None], *arguments: object) -> None:
+        super().__init__(target=work, args=arguments, name=f"conclave-{name}", daemon=True)
+
+
 def require_real_threads() -> None:
     for module, question, subject in (("gevent.monkey", "is_module_patched", "threading"),
                                       ("eventlet.patcher", "is_monkey_patched", "thread")):
@@ -81,7 +88,7 @@ class Relay:
         return create(kind, function, client, settings, needs=self.pointer)
 
     def start(self, name: str, work: Callable[..., None], *arguments: object) -> None:
-        self.thread = threading.Thread(target=work, args=arguments, name=f"conclave-{name}", daemon=True)
+        self.thread = BackgroundThread(name, work, *arguments)
         self.thread.start()
 
     def serve(self, handle: Callable[[Call], Response | None]) -> None:

@@ -2,7 +2,6 @@
 import asyncio
 import inspect
 import random
-import threading
 import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import CancelledError
@@ -14,7 +13,7 @@ from ._durations import Deadline
 from ._hold import acquire
 from ._native import Data, c_str, lib
 from ._operations import run
-from ._relay import callback_of
+from ._relay import BackgroundThread, callback_of
 from ._reports import logger
 from ._resource import AsyncResource, Resource
 from .connection import Connection
@@ -41,7 +40,7 @@ class Candidate(Resource):
         self._term: tuple[Leadership, Call] | None = None  # the call completes after the resignation
         super().__init__(client._use(), client, name, keep=True)
         try:
-            threading.Thread(target=self._work, name="conclave-lead", daemon=True).start()
+            BackgroundThread("lead", self._work).start()
         except BaseException:
             self._release()
             raise

@@ -101,8 +101,8 @@ class Connection(Resource):
     @property
     def state(self) -> ConnectionState:
         """The state of the connection, from memory. Reading it makes an unused client connect in the background."""
-        if self._saved is not None:  # any request will do; this one needs no permission
-            self._first_contact = Call().start(lib.conclave_lease_time_to_live_start, self._use(), 1, -1)
+        if self._saved is not None:
+            self._use()
         if (pointer := self._pointer) is not None and self._is_open():
             return ConnectionState(lib.conclave_client_state(pointer))
         return ConnectionState.CLOSED

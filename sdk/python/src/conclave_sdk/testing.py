@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from . import Client
+from ._relay import BackgroundThread
 from .connection import Connection, _connections
 from .errors import Code, Error, Outcome
 
@@ -98,7 +99,7 @@ def _earlier_clients_barred() -> Iterator[None]:
     problems: set[str] = set()
 
     def refuse(client: Connection) -> None:
-        if threading.current_thread().name.startswith("conclave-"):  # its background work is not the test's doing
+        if isinstance(threading.current_thread(), BackgroundThread):  # its background work is not the test's doing
             return
         problem = (f"the test used the client of {client._name} that was made at {client._made_at}, before the test's "
                    "own server started; make the client when the application starts, not on import")
