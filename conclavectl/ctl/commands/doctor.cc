@@ -49,9 +49,8 @@ std::vector<Command> doctor_commands() {
            .summary = "Check every member, and say what to do about problems",
            .details = "Checks the quorum, alarms, lag, disk latency, space, versions, certificate expiry, open access, "
                       "backups, heavy clients and rejected releases. If the quota is nearly full, it reads the keys "
-                      "for up to 20 s to "
-                      "name the largest "
-                      "prefixes. It changes nothing. The exit code is 1 if a finding is critical.",
+                      "for up to 20 s to name the largest prefixes. It changes nothing. The exit code is 1 if a "
+                      "finding is critical.",
            .example = "conclavectl doctor\nconclavectl doctor --strict -w json",
            .options = {{.name = "strict", .help = "Also exit with 1 for a warning"}},
            .output = Output::kJsonAndTable,

@@ -1,12 +1,16 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <fstream>
 #include <future>
+#include <map>
+#include <sstream>
 #include <string>
 #include <vector>
 
 #include "conclave/lease.h"
 #include "conclave/queue.h"
+#include "support/test_paths.h"
 #include "support/test_server.h"
 
 namespace conclave::claim_test {
@@ -81,6 +85,34 @@ TEST_F(Claims, LeaveALeasedKeyWithTheNameOfAnItemAlone) {
   EXPECT_FALSE(jobs.try_claim(session).or_throw());
   jobs.push("order").or_throw();
   EXPECT_EQ(jobs.claim(session).or_throw().value(), "order");
+}
+
+TEST_F(Claims, ContinueTheGoldenHistory) {
+  const LeaseId holder = grant_lease(client, 600s).or_throw().id;
+  std::map<int, Txn> revisions;
+  std::ifstream history(testing::source_path("tests/golden/claims-1/history.txt"));
+  for (std::string line; std::getline(history, line);) {
+    int revision = 0;
+    std::string change;
+    std::string key;
+    std::string value;
+    std::istringstream(line) >> revision >> change >> key >> value;
+    revisions[revision].then(
+        change == "delete" ? op::del(key) : op::put(key, value, {.lease = change == "lease" ? holder : LeaseId{}}));
+  }
+  for (const auto& [revision, txn] : revisions) (void)client.commit(txn).or_throw();
+
+  const Claim released = jobs.try_claim(session).or_throw().value();
+  EXPECT_EQ(released.value(), "released");
+  EXPECT_EQ(released.attempts(), 1);
+  EXPECT_EQ(jobs.try_pop().or_throw(), "new");
+  EXPECT_FALSE(jobs.try_pop().or_throw() || jobs.try_claim(session).or_throw());
+
+  revoke_lease(client, holder).or_throw();
+  const RangeResult claims = client.range({.key = "__jobs/claims/", .prefix = true}).or_throw();
+  ASSERT_EQ(claims.kvs.size(), 1U);
+  EXPECT_EQ(claims.kvs.front().create_revision, client.get(released.key()).or_throw().value().mod_revision);
+  EXPECT_EQ(jobs.try_pop().or_throw(), "claimed");
 }
 
 TEST_F(Claims, RefuseTheSessionOfAnotherClient) {

@@ -187,6 +187,22 @@ TEST_F(Asio, Leases) {
   EXPECT_FALSE(client_.get("k").or_throw());
 }
 
+TEST_F(Asio, Claims) {
+  const conclave::Queue queue{client_, "q"};
+  ASSERT_TRUE(run<void>(ops::push, queue, "order"));
+  auto first = run<conclave::Claim>(ops::claim, queue, session_).or_throw();
+  EXPECT_FALSE(run<std::optional<conclave::Claim>>(ops::try_claim, queue, session_).or_throw());
+  EXPECT_EQ(run<conclave::Claim>(ops::claim, queue, session_, 20ms).error().code, Code::kDeadlineExceeded);
+  ASSERT_TRUE(run<void>(ops::release, first));
+  auto second = run<conclave::Claim>(ops::claim, queue, session_, conclave::LockOptions{.max_hold = 600s}).or_throw();
+  EXPECT_EQ(second.attempts(), 1);
+  const auto paid = conclave::Txn().then(conclave::op::put("state", "paid"));
+  EXPECT_EQ(run<conclave::TxnResult>(ops::commit, first, paid).error().code, Code::kAborted);
+  ASSERT_TRUE(run<conclave::TxnResult>(ops::complete, second, paid));
+  EXPECT_EQ(client_.get("state").or_throw().value().version, 1);
+  EXPECT_FALSE(queue.try_pop().or_throw());
+}
+
 TEST_F(Asio, QueuesCountersAndBarriers) {
   const conclave::PriorityQueue queue{client_, "q"};
   ASSERT_TRUE(run<void>(ops::push, queue, "late", 2));
