@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "conclave/lease.h"
 #include "conclave/nonblocking.h"
 #include "sim/sdk/play.h"
 
@@ -76,6 +77,49 @@ TEST(Claims, AWaiterGetsAnItemAsSoonAsItsClaimEnds) {
     const auto second = queue.claim(session, {.timeout = 5100ms, .max_hold = 5s}).or_throw();
     EXPECT_EQ(second.attempts(), 1);
     EXPECT_EQ(queue.pop({.timeout = 5100ms}).or_throw(), "item");
+  });
+}
+
+TEST(Claims, AWaiterGetsAnItemWhoseClaimEndsTogetherWithALockOfTheSameName) {
+  play([](Simulation& sim, const Client& client) {
+    const auto session = Session::open(client).or_throw();
+    const auto crashing = Session::open(client).or_throw();
+    const Queue queue(client, "q");
+    const auto lock = conclave::Mutex(crashing, "q").lock().or_throw();
+    ASSERT_TRUE(queue.push("item"));
+    const auto lost = queue.claim(crashing).or_throw();
+    const auto got = std::make_shared<bool>();
+    nonblocking::claim(queue, session, {}, [got](const Result<Claim>& claim) { *got = claim.has_value(); });
+    sim.scheduler.run_for(1s);
+    ASSERT_TRUE(conclave::revoke_lease(client, crashing.lease()));
+    EXPECT_TRUE(sim.scheduler.run_until([&] { return *got; }, 1s));
+  });
+}
+
+TEST(Claims, AWaiterGetsARewrittenItemAlthoughItsClaimRemains) {
+  play([](Simulation& sim, const Client& client) {
+    const auto session = Session::open(client).or_throw();
+    const std::string item = "q/1772366400000000000";
+    sim.members->write({{item, "item"}});
+    sim.members->write({{item, "item"}, {"__q/claims/1-1", "a frozen holder"}});
+    const auto got = std::make_shared<std::string>();
+    nonblocking::claim(Queue(client, "q"), session, {}, [got](const Result<Claim>& claim) {
+      if (claim) *got = claim->value();
+    });
+    sim.scheduler.run_for(1s);
+    sim.members->write({{item, "edited"}});
+    sim.scheduler.run_for(1s);
+    EXPECT_EQ(*got, "edited");
+  });
+}
+
+TEST(Claims, AWaiterDoesNotBlockThePriorityQueueOfTheSameName) {
+  play([](Simulation& /*sim*/, const Client& client) {
+    const auto session = Session::open(client).or_throw();
+    nonblocking::claim(Queue(client, "q"), session, {}, [](const Result<Claim>& /*never*/) {});
+    const conclave::PriorityQueue other(client, "q");
+    ASSERT_TRUE(other.push("item", 1));
+    EXPECT_TRUE(other.claim(session, {.timeout = 1s}));
   });
 }
 

@@ -22,7 +22,6 @@ constexpr std::size_t kSharedItemsMax = 1024;
 struct SharedHead {
   QueueHead head;
   std::uint64_t arrivals = 0;
-  SortTarget by = SortTarget::kKey;  // both kinds of queue may have the same name
 };
 
 class ClaimConsumer final : public Consumer {
@@ -37,8 +36,7 @@ class ClaimConsumer final : public Consumer {
  private:
   Task<Result<QueueHead>> read(std::size_t losses, Limit limit) override {
     std::any left = std::exchange(turn_.notes->left, std::any());
-    if (auto* shared = std::any_cast<SharedHead>(&left);
-        shared != nullptr && shared->by == order_.by && turn_.number <= shared->arrivals) {
+    if (auto* shared = std::any_cast<SharedHead>(&left); shared != nullptr && turn_.number <= shared->arrivals) {
       arrivals_ = shared->arrivals;
       co_return std::move(shared->head);
     }
@@ -65,7 +63,7 @@ class ClaimConsumer final : public Consumer {
     const auto own = std::ranges::find(head.items, hold_->item()->key, &KeyValue::key);
     if (own != head.items.end() && own + 1 != head.items.end()) {
       head.items.erase(head.items.begin(), own + 1);
-      turn_.notes->left = SharedHead{.head = std::move(head), .arrivals = arrivals_, .by = order_.by};
+      turn_.notes->left = SharedHead{.head = std::move(head), .arrivals = arrivals_};
     }
     co_return true;
   }

@@ -3,14 +3,13 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstdlib>
 #include <memory>
 #include <utility>
 
 #include "client/calls/turns.h"
 #include "client/calls/waits.h"
-#include "lock/contenders.h"
 #include "lock/lock_spec.h"
+#include "recipes/unclaimed_items.h"
 #include "runtime/random.h"
 #include "watch/changes.h"
 #include "watch/scoped_watch.h"
@@ -38,11 +37,9 @@ std::chrono::nanoseconds within_call(std::chrono::nanoseconds pause, const Limit
 class QueueWatch {
  public:
   QueueWatch(Core& core, const QueueOrder& order, Revision from, bool deletes, bool claims)
-      : order_(order),
-        claims_prefix_(claims_prefix(order.name)),
-        items_(core, {.key = order.name + "/", .prefix = true, .from = from, .deletes = deletes || claims}) {
+      : items_(core, {.key = order.name + "/", .prefix = true, .from = from, .deletes = deletes || claims}) {
     if (!claims) return;
-    claims_.emplace(core, WatchOptions{.key = claims_prefix_, .prefix = true, .from = from});
+    claims_.emplace(core, WatchOptions{.key = claims_prefix(order.name), .prefix = true, .from = from});
     (*claims_)->set_listener([changed = claims_changed_] { changed->notify(); });
   }
 
@@ -57,18 +54,7 @@ class QueueWatch {
     }
   }
 
-  // How the event changes the number of unclaimed items, or nothing if only a read can tell.
-  std::optional<int> effect(const Event& event) const {
-    const int keys = event.type == EventType::kDelete ? -1 : (event.created() ? 1 : 0);
-    if (is_claim(event)) return event.kv.key.ends_with(marker_key("")) ? 0 : -keys;
-    if (!is_item(order_, event.kv)) return 0;
-    return keys != 0 || claims_ ? std::optional(keys) : std::nullopt;
-  }
-  bool is_claim(const Event& event) const { return event.kv.key.starts_with(claims_prefix_); }
-
  private:
-  const QueueOrder& order_;
-  const std::string claims_prefix_;
   const ScopedWatch items_;
   std::optional<ScopedWatch> claims_;
   const std::shared_ptr<Condition> claims_changed_ = std::make_shared<Condition>();
@@ -84,7 +70,8 @@ Task<Result<Consumer::Head>> Consumer::await_item(const QueueHead& empty, std::s
   const Restraint restraint = kRestraints.at(second_try ? 0 : std::min(losses, kRestraints.size() - 1));
   const bool with_claims = empty.claims > 0 || (kind_ == Kind::kClaim && losses > 0);
   QueueWatch watch(core_, order_, Revision{number(empty.at) + 1}, losses > 0, with_claims);
-  std::int64_t items = 0;
+  UnclaimedItems items(order_);
+  for (const KeyValue& kv : empty.claimed) items.put(kv);
   TimePoint since{};  // when the queue stopped being empty
   std::chrono::nanoseconds head_start{};
   TimePoint due = kNever;
@@ -93,36 +80,36 @@ Task<Result<Consumer::Head>> Consumer::await_item(const QueueHead& empty, std::s
     if (!batch && (batch.error().code != Code::kDeadlineExceeded || limit.expired()))
       co_return fail(std::move(batch.error()));
     if (!batch || batch->gap || batch->events.empty()) break;
-    std::erase_if(batch->events, [&watch](const Event& event) { return watch.effect(event) == 0; });
-    if (batch->events.empty()) continue;
-    Event& first = batch->events.front();
-    if (items == 0 && first.created() && !watch.is_claim(first) && random_below(restraint.one_in) == 0) {
-      QueueHead pushed{.items = {std::move(first.kv)}, .at = batch->revision};
-      co_return Head(std::move(pushed));
-    }
-    for (const Event& event : batch->events) {
-      const std::optional<int> effect = watch.effect(event);
-      // A count below zero may stem from the deletion of another key, and must not hide a push.
-      if (!effect || (items < 0 && *effect > 0 && !watch.is_claim(event))) co_return Head();
-      items += *effect;
+    bool was_empty = items.count() == 0;
+    for (Event& event : batch->events) {
+      if (event.type == EventType::kDelete) {
+        items.erase(event.kv.key);
+      } else {
+        items.put(event.kv);
+      }
+      if (items.count() > 0 && std::exchange(was_empty, false) && event.created() &&
+          random_below(restraint.one_in) == 0) {
+        QueueHead pushed{.items = {std::move(event.kv)}, .at = batch->revision};
+        co_return Head(std::move(pushed));
+      }
     }
     if (due == kNever) {
       since = BootClock::now();
       const std::chrono::microseconds share(random_below(restraint.head_start_micros_max));
       head_start = within_call(with_claims ? share + kWatchSkew : share, limit);
     }
-    due = items == 0 ? kNever : since + head_start / std::abs(items);
+    due = items.count() == 0 ? kNever : since + head_start / items.count();
   }
-  saw_claims_change_ = with_claims && items != 0;
+  saw_claims_change_ = with_claims && items.count() != 0;
   co_return Head();
 }
 
 // One waiting and one trying call of each kind and client compete for the next item. Between clients, a consumer that
 // keeps losing gives the others a random head start.
 Task<Result<bool>> Consumer::compete(bool wait, Limit limit) {
-  const char* operation =
-      kind_ == Kind::kPop ? (wait ? "pop from" : "try to pop from") : (wait ? "claim from" : "try to claim from");
-  auto turn = co_await take_turn(core_, operation, order_.name, limit);
+  const std::string operation = std::string(wait ? "" : "try to ") + (kind_ == Kind::kPop ? "pop" : "claim") +
+                                (order_.by == SortTarget::kKey ? " by priority from" : " from");
+  auto turn = co_await take_turn(core_, operation.c_str(), order_.name, limit);
   if (!turn) co_return fail(turn.error());
   if (turn->is_refused()) co_return false;
   turn_ = std::move(*turn);

@@ -110,6 +110,7 @@ Task<Result<QueueHead>> HeadSearch::scan(Limit limit) {
     auto head = co_await unclaimed_in(std::move(*listed), page.revision, limit);
     if (!head) co_return head;
     remember(more ? page.min_create_revision : Revision{number(page.revision) + 1});
+    if (head->items.empty() && !more) head->claimed = std::move(seen_.claimed);
     if (!head->items.empty() || !more) co_return head;
   }
 }
@@ -135,6 +136,7 @@ Task<Result<RangeResult>> HeadSearch::read_page(RangeOptions& page, Limit limit)
   if (with_claims) {
     std::set<Revision>& tokens = seen_.claims.emplace();
     for (const KeyValue& claim : (*claims)->kvs) tokens.insert(claim.create_revision);
+    seen_.claimed = (*claims)->kvs;
   }
   co_return **keys;
 }
@@ -158,7 +160,11 @@ Task<Result<QueueHead>> HeadSearch::unclaimed_in(RangeResult page, Revision at, 
       continue;
     }
     if (!seen_.first_item) seen_.first_item = kv.create_revision;
-    if (!claimed) head.items.push_back(std::move(kv));
+    if (claimed) {
+      seen_.claimed.push_back(std::move(kv));
+    } else {
+      head.items.push_back(std::move(kv));
+    }
     if (head.items.size() == wanted_) break;
   }
   co_return head;

@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "client/core.h"
 #include "conclave/kv.h"
@@ -30,7 +31,8 @@ bool is_item(const QueueOrder& order, const KeyValue& kv);
 struct QueueHead {
   std::deque<KeyValue> items = {};
   Revision at{};
-  std::size_t claims = 0;  // zero if the search needed none of them
+  std::size_t claims = 0;              // zero if the search needed none of them
+  std::vector<KeyValue> claimed = {};  // if it has no items: those claims and the claimed items, without their values
 };
 
 // One search for the first items. It refers to its arguments.
@@ -66,6 +68,7 @@ class HeadSearch {
   // What the current scan has seen.
   struct Seen {
     std::optional<std::set<Revision>> claims;
+    std::vector<KeyValue> claimed;
     std::optional<Revision> first_item;  // when it was created
     bool other_key_first = false;
   };
