@@ -25,7 +25,6 @@ constexpr std::pair<std::string_view, ErrorCause> kErrorCauses[] = {
     {"etcdserver: permission denied", ErrorCause::kRoleLacksAccess},
     {"etcdserver: root user does not have root role", ErrorCause::kRootRoleMissing},
     {"etcdserver: role name already exists", ErrorCause::kRoleExists},
-    {"Not Found", ErrorCause::kNoSuchRoute},
 };
 
 ErrorCause cause_of(std::string_view text) {
@@ -47,8 +46,13 @@ std::optional<Error> decode_error(const Json& answer) {
   const std::int64_t code = error["code"].integer();
   if (code < 1 || code > kLastCode || !error["message"].is_string()) return std::nullopt;
   Error result{.code = static_cast<Code>(code), .message = error["message"].text()};
-  result.outcome = result.code == Code::kNotFound ? Outcome::kNeverWorks : usual_outcome(result.code);
   result.detail.cause = cause_of(result.message);
+  // An unknown route has the same code as a missing lease or member, but proves nothing about those.
+  if (result.code == Code::kNotFound && !result.message.starts_with("etcdserver: ")) {
+    result.code = Code::kUnimplemented;
+    result.detail.cause = ErrorCause::kNoSuchRoute;
+  }
+  result.outcome = result.code == Code::kNotFound ? Outcome::kNeverWorks : usual_outcome(result.code);
   return result;
 }
 

@@ -11,7 +11,8 @@ TEST(Codec, ClassifiesErrorTexts) {
   const auto cause = [](const std::string& text) {
     return decode_error(Json::object().set("code", 3).set("message", text))->detail.cause;
   };
-  EXPECT_EQ(cause("Not Found"), ErrorCause::kNoSuchRoute);
+  EXPECT_EQ(decode_error(Json::object().set("code", 5).set("message", "Not Found"))->detail.cause,
+            ErrorCause::kNoSuchRoute);
   EXPECT_EQ(cause("etcdserver: mvcc: required revision has been compacted"), ErrorCause::kCompacted);
   EXPECT_EQ(cause("etcdserver: mvcc: required revision is a future revision"), ErrorCause::kOther);
   EXPECT_EQ(decode_cancel_reason("rpc error: code = X desc = etcdserver: user name is empty").detail.cause,

@@ -52,7 +52,7 @@ class QueuePush {
     const Txn probe =
         Txn().then(op::put(key_, "", {.ignore_value = true}), op::put(key_ + "-", "", {.lease = missing}));
     const auto probed = co_await commit_repeatable(core_, probe, limit_);
-    if (!probed && probed.error().code == Code::kNotFound) co_return Status();
+    if (!probed && probed.error().detail.cause == ErrorCause::kLeaseNotFound) co_return Status();
     const auto has_events = [](const WatchBatch& batch) { return !batch.events.empty(); };
     const auto found = co_await find_change(core_, item, limit_.until(after(core_.step_timeout())), has_events);
     if (found) co_return Status();

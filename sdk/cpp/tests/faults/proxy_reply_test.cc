@@ -8,7 +8,9 @@
 #include <vector>
 
 #include "client/login.h"
+#include "conclave/lease.h"
 #include "conclave/mutex.h"
+#include "conclave/queue.h"
 #include "conclave/watch.h"
 #include "sdk/cpp/tests/faults/scripted_proxy.h"
 #include "session/session_core.h"
@@ -64,6 +66,23 @@ TEST(ProxyReply, RejectionIsFinalAndQuotesTheBody) {
     ASSERT_EQ(proxy.requests(), 5);  // two requests show that the put's rejection concerns all routes
     EXPECT_EQ(client.state(), ConnectionState::kConnecting);
   }
+}
+
+TEST(ProxyReply, ForAnUnknownRouteConfirmsNeitherARevocationNorAPush) {
+  const testing::ForcedFallback fallback;
+  std::atomic<int> puts = 0;
+  const ScriptedProxy proxy([&puts](const std::string& request) {
+    if (request.starts_with("POST /v3/kv/put") && ++puts == 1) return Response{502, "down"};
+    if (puts == 0) return Response{403, R"({"code":7,"message":"etcdserver: permission denied"})"};  // for receipts
+    return Response{404, R"({"code":5,"message":"Not Found"})"};
+  });
+  const Client client = proxy.client();
+  const Status pushed = Queue(client, "q").push("order", {.timeout = 60s});
+  ASSERT_FALSE(pushed);
+  EXPECT_EQ(pushed.error().outcome, Outcome::kMayHaveHappened);
+  const Status revoked = revoke_lease(client, LeaseId{7}, {.timeout = 60s});
+  ASSERT_FALSE(revoked);
+  EXPECT_EQ(revoked.error().code, Code::kUnimplemented);
 }
 
 TEST(ProxyReply, QuotedBodyIsShortAndPrintable) {

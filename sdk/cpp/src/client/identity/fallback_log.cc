@@ -18,7 +18,7 @@ constexpr int kStatusOfUnknownRoute = 404;
 
 // etcd 3.4 responds in plain text, which the error quotes.
 bool may_come_from_etcd(const Error& refusal) {
-  if (refusal.detail.http_status == 0) return refusal.code == Code::kNotFound || refusal.code == Code::kUnimplemented;
+  if (refusal.detail.http_status == 0) return refusal.code == Code::kUnimplemented;
   return refusal.detail.http_status == kStatusOfUnknownRoute && refusal.message.ends_with("\"Not Found \"");
 }
 

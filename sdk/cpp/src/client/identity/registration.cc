@@ -36,8 +36,7 @@ Task<Result<IdResponse>> request_id(const SendRequest& send) {
     const ErrorDetail& detail = reply.error().detail;
     const bool lost = detail.http_status == 0 && reply.error().outcome == Outcome::kMayHaveHappened;
     if (!lost && detail.http_status == 0) {
-      const Code code = reply.error().code;
-      if (detail.cause == ErrorCause::kNoSuchRoute || code == Code::kNotFound || code == Code::kUnimplemented)
+      if (detail.cause == ErrorCause::kNoSuchRoute || reply.error().code == Code::kUnimplemented)
         co_return refused(reply.error());
       co_return fail(std::move(reply.error()));
     }
