@@ -185,7 +185,10 @@ ConnectionState Client::state() const {
   return connection.state();
 }
 
-std::string Client::metrics() const { return handle_->core()->metrics_text(); }
+std::string Client::metrics() const {
+  handle_->core()->connection().connect();  // they include the state
+  return handle_->core()->metrics_text();
+}
 
 Status Client::close(CallOptions call) { return handle_->core()->close(call); }
 

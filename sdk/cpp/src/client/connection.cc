@@ -135,19 +135,21 @@ void Connection::monitor() {
   if (endpoints.connected()) log_dns_problem(member);
   if (!silent || endpoints.backlogged()) return;
   core_.probes().ping(member, core_.tuning().probe, weak_call(&core_, [member](Core& core, Probes::Finding finding) {
-                        core.connection().on_ping(member, finding == Probes::Finding::kAnswers);
+                        core.connection().on_ping(member, finding);
                       }));
 }
 
-void Connection::on_ping(std::size_t member, bool responded) {
+void Connection::on_ping(std::size_t member, Probes::Finding pinged) {
   const bool failing = (core_.endpoints().failing() & endpoint_bit(member)) != 0;
-  if (responded) {
+  if (pinged == Probes::Finding::kAnswers) {
     if (failing) look_at(member);
     return;
   }
-  core_.endpoints().member(member)->forget_idle();  // perhaps only the connections are dead
+  if (pinged == Probes::Finding::kSilent)
+    core_.endpoints().member(member)->forget_idle();  // perhaps only the connections are dead
   if (failing) return;
   const auto confirm = [member, since = BootClock::now()](Core& core, Probes::Finding finding) {
+    if (finding == Probes::Finding::kNoLeader) core.endpoints().bad(member, Probes::describe(finding), since);
     if (finding == Probes::Finding::kSilent && core.endpoints().heard_at() < since)
       core.endpoints().bad(member, Probes::describe(finding));
   };

@@ -49,7 +49,7 @@ class Connection {
   void look_at(std::size_t member, bool again = false);
   void probe_if_silent(std::size_t member, TimePoint since);
   void monitor();  // timer thread
-  void on_ping(std::size_t member, bool responded);
+  void on_ping(std::size_t member, Probes::Finding pinged);
   void log_dns_problem(std::size_t member);
 
   Core& core_;

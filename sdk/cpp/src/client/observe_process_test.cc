@@ -121,6 +121,8 @@ TEST(Observe, ReadingTheStateConnectsAnUnusedClient) {
   TestServer server;
   const Client client = server.client();
   EXPECT_TRUE(eventually([&] { return client.state() == ConnectionState::kConnected; }));
+  const Client scraped = server.client();
+  EXPECT_TRUE(eventually([&] { return scraped.metrics().contains("state{state=\"connected\"} 1"); }));
   server.kill();
   const Client early = server.client();
   EXPECT_EQ(early.state(), ConnectionState::kConnecting);

@@ -15,6 +15,15 @@ bool is_unreachable(const HttpReply& reply) {
   return reply.status == 0 || !reply.failure.empty() || (reply.status >= 502 && reply.status <= 504);
 }
 
+constexpr const char* kHealthPath = "/health?exclude=NOSPACE";
+
+// Returns `otherwise` if the response does not come from a member.
+Probes::Finding finding_of_health(const HttpReply& reply, Probes::Finding otherwise) {
+  const auto json = Json::parse(reply.body);
+  if (!json || !json->has("health")) return otherwise;
+  return reply.status == kHttpOk ? Probes::Finding::kAnswers : Probes::Finding::kNoLeader;
+}
+
 }  // namespace
 
 Probes::Finding Probes::finding_of(std::size_t member, const HttpReply& reply, TimePoint sent_at) {
@@ -74,10 +83,10 @@ void Probes::send(std::size_t member, bool ping, std::chrono::milliseconds limit
     const auto self = weak.lock();
     if (!self) return;
     if (!ping) return self->answer(slot, number, self->finding_of(member, reply, sent_at));
-    self->answer(slot, number, is_unreachable(reply) ? Finding::kSilent : Finding::kAnswers);
+    self->answer(slot, number, finding_of_health(reply, is_unreachable(reply) ? Finding::kSilent : Finding::kAnswers));
   };
   const auto target = endpoints_.member(member);
-  auto exchange = ping ? target->get("/version", done) : target->post(method::kStatus, "{}", true, done);
+  auto exchange = ping ? target->get(kHealthPath, done) : target->post(method::kStatus, "{}", true, done);
   keep(slot, number, std::move(exchange));
   if (!ping && login_ != nullptr) loop_.at(after(limit / 3), weak_call(this, &Probes::bypass_login, member, number));
 }
@@ -94,12 +103,10 @@ void Probes::bypass_login(std::size_t member, std::uint64_t number) {
   lock.unlock();
   if (!status || !login_->needed() || !status->cancel_unsent()) return;
   const auto done = [weak = weak_from_this(), member, number](const HttpReply& reply) {
-    Finding finding = reply.status == 0 ? Finding::kSilent : Finding::kProxyReply;
-    if (const auto json = Json::parse(reply.body); json && json->has("health"))
-      finding = reply.status == kHttpOk ? Finding::kAnswers : Finding::kNoLeader;
+    const Finding finding = finding_of_health(reply, reply.status == 0 ? Finding::kSilent : Finding::kProxyReply);
     if (const auto self = weak.lock()) self->answer(member, number, finding);
   };
-  keep(member, number, endpoints_.member(member)->get("/health?exclude=NOSPACE", done));
+  keep(member, number, endpoints_.member(member)->get(kHealthPath, done));
 }
 
 void Probes::keep(std::size_t slot, std::uint64_t number, std::shared_ptr<Exchange> exchange) {

@@ -36,7 +36,7 @@ class Probes : public std::enable_shared_from_this<Probes> {
 
   // `then` runs once, on a transport or the timer thread; perhaps at once. Not after end().
   void ask(std::size_t member, std::chrono::milliseconds limit, Then then);
-  // The same with a request that needs no login and is never audited. The finding is kAnswers or kSilent.
+  // The same with a request that needs no login and is never audited. kNoLeader also stands for other ill health.
   void ping(std::size_t member, std::chrono::milliseconds limit, Then then);
   bool leads(std::size_t member) const { return (leaders_ & endpoint_bit(member)) != 0; }  // by its last status
   void end();

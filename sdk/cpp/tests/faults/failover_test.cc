@@ -107,7 +107,7 @@ class FakeMember {
         if (n <= 0) return;
         got.append(buffer, static_cast<std::size_t>(n));
       }
-      const bool status = got.starts_with("POST /v3/maintenance/status") || got.starts_with("GET /version");
+      const bool status = got.starts_with("POST /v3/maintenance/status") || got.starts_with("GET /health");
       const bool member_list = got.starts_with("POST /v3/cluster/member/list");
       got.erase(0, end);
       ++requests_;

@@ -130,6 +130,15 @@ TEST_F(FollowerFault, StateAndLagShowThatThereIsNoLeader) {
   EXPECT_TRUE(eventually([&] { return one.state() == ConnectionState::kConnected; }));
 }
 
+TEST_F(FollowerFault, AnIdleClientNoticesThatThereIsNoLeader) {
+  const Client idle = Client::open({.endpoints = {cluster.endpoint(follower)}}).or_throw();
+  ASSERT_TRUE(eventually([&] { return idle.state() == ConnectionState::kConnected; }));
+  cluster.partition(follower);
+  EXPECT_TRUE(eventually([&] { return idle.state() == ConnectionState::kConnecting; }));
+  cluster.heal();
+  EXPECT_TRUE(eventually([&] { return idle.state() == ConnectionState::kConnected; }));
+}
+
 TEST_F(FollowerFault, StreamsLeaveWithTheFirstFailedCall) {
   const Client client = follower_client();
   internal::Access::core(client).tuning().probe = 1h;  // only the call can detect the fault

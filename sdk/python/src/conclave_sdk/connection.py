@@ -108,7 +108,7 @@ class Connection(Resource):
         return ConnectionState.CLOSED
 
     def metrics(self) -> str:
-        """Returns the metrics of the client and its objects in Prometheus' text format, without sending a request.
+        """Returns the metrics of the client and its objects in Prometheus' text format, from memory.
 
         A closed client has none. `conclave_sdk.prometheus.Collector` adds them to those of prometheus_client.
         """
