@@ -265,7 +265,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} rejects the live configuration of {{ $labels.prefix }}, and keeps older values.'
+          summary: '{{ $labels.instance }} rejects the live configuration of {{ $labels.prefix }}.'
           action: >-
             Read the reason in conclavectl config status or in the log of the instance. Publish a correction, or roll back.
 

@@ -60,7 +60,7 @@ CONCLAVE_API conclave_code conclave_client_open(const conclave_client_options* o
                                                 conclave_error* error);
 CONCLAVE_API conclave_connection_state conclave_client_state(const conclave_client* client);  // in memory
 
-// Returns the metrics of the client and its objects, which the caller frees, or NULL for NULL. It sends no request.
+// Returns the metrics of the client and its objects, which the caller frees, or NULL for NULL. It does not block.
 typedef struct conclave_metrics conclave_metrics;
 CONCLAVE_API conclave_metrics* conclave_client_metrics(const conclave_client* client);
 // Returns them in Prometheus' text format, for a /metrics page.

@@ -30,9 +30,9 @@ CONCLAVE_API int64_t conclave_lock_token(const conclave_lock* lock);
 CONCLAVE_API conclave_str conclave_lock_key(const conclave_lock* lock);
 CONCLAVE_API int conclave_lock_held(const conclave_lock* lock);  // neither lost nor unlocked; reads the clock
 
-// `lost` is called once when the session is lost, or within 1 s after another client deletes the lock's key. It runs on
-// a thread that does nothing else, so it must return soon; at once in this thread if the lock is lost already. A second
-// call replaces the first, NULL removes it. One thread at a time.
+// `lost` is called once when the session is lost or its `max_hold` ends, or within 1 s after another client deletes the
+// lock's key. It runs on a thread that does nothing else, so it must return soon; at once in this thread if the lock is
+// lost already. A second call replaces the first, NULL removes it. One thread at a time.
 CONCLAVE_API void conclave_lock_on_lost(conclave_lock* lock, void (*lost)(void* user), void* user);
 
 // Runs `txn` only if this lock is still held, in one step on the server; whether it succeeded speaks of its own

@@ -37,7 +37,7 @@ CONCLAVE_API conclave_code conclave_session_open(conclave_client* client, const 
                                                  conclave_session** session, conclave_error* error);
 // Returns a second handle of the same session, whose locks, permits and claims end `max_hold_ms` after their grant, so
 // that a thread that hangs cannot keep them. They are then lost and released, and their commits return
-// CONCLAVE_ABORTED. The session counts as freed once both handles are.
+// CONCLAVE_ABORTED. `max_hold_ms` must be positive. The session counts as freed once both handles are.
 CONCLAVE_API conclave_code conclave_session_with_max_hold(const conclave_session* session, int64_t max_hold_ms,
                                                           conclave_session** bounded, conclave_error* error);
 CONCLAVE_API int conclave_session_held(const conclave_session* session);  // reads the clock: exact

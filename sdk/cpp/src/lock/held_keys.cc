@@ -41,7 +41,8 @@ Status HeldKeys::check_usable() const {
   const bool released = released_;
   if (expired_ || (!released && ownership_->overdue()))
     return fail(Code::kAborted, name_of(kind_) + ("was lost: " + ownership_->why()));
-  return released ? fail(Code::kAborted, name_of(kind_) + std::string("was released")) : Status();
+  if (!released) return {};
+  return fail(Code::kAborted, name_of(kind_) + std::string(item_ ? "was completed or released" : "was released"));
 }
 
 // A call that is releasing the keys repeats this when it ends.

@@ -130,11 +130,12 @@ void Ownership::resume() {
 
 std::string Ownership::why() const {
   if (max_hold_ && overdue()) return "its max_hold of " + std::to_string(max_hold_->count()) + " ms has ended";
-  if (!gone_ && !session_->held()) return "the session is lost: " + session_->why();
+  if (!gone_before_session_ && !session_->held()) return "the session is lost: " + session_->why();
   return kind_ == HoldKind::kClaim ? "its item or its key was removed or rewritten" : "its key was removed";
 }
 
 void Ownership::gone() {
+  const bool session_held = session_->held();
   {
     const MutexGuard lock(mutex_);
     if (ended_ || gone_) return;
@@ -142,6 +143,7 @@ void Ownership::gone() {
       gone_while_suspended_ = true;
       return;
     }
+    gone_before_session_ = session_held;
     gone_ = true;
   }
   if (const LockKey& first = keys_.front(); first.marker != first.key || kind_ == HoldKind::kClaim)

@@ -67,6 +67,7 @@ class Ownership : public std::enable_shared_from_this<Ownership> {
   std::atomic<bool> loss_logged_{false};
   // Written under the mutex.
   std::atomic<bool> gone_{false};
+  std::atomic<bool> gone_before_session_{false};
   std::atomic<bool> ended_{false};
   std::atomic<bool> suspended_{false};
 

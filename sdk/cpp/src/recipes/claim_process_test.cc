@@ -64,6 +64,7 @@ TEST_F(Claims, RemoveTheItemAndCommitInOneRevision) {
   EXPECT_FALSE(client.get(job.key(), {.revision = result.revision}).or_throw());
   EXPECT_FALSE(job.held() || job.lost().stop_requested());
   EXPECT_EQ(job.complete().error().code, Code::kAborted);
+  EXPECT_EQ(job.release().error().message, "the claim was completed or released");
 }
 
 TEST_F(Claims, ReturnToTheirPlaceWhenTheSessionEnds) {
