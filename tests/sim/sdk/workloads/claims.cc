@@ -181,6 +181,17 @@ class ClaimWorkload final : public HoldWorkload {
     }
   }
 
+  // Whether the restore has brought back a claim that had ended. A consumer may have found its item unclaimed by then.
+  bool returned_before_restore(const History& history, const Change& item) const {
+    if (item.revision > history.restored_at) return false;
+    const History& replaced = sim_.members->histories().front();
+    return std::ranges::any_of(replaced.changes(claims_), [&](const Change* change) {
+      const Change* left = change->deleted ? replaced.find(item.key, change->revision) : nullptr;
+      return left != nullptr && left->revision == item.revision && change->revision > item.revision &&
+             !is_claimed(replaced, *left, change->revision);
+    });
+  }
+
   void check_items(const History& history) {
     auto uncertain_pops = std::ranges::count(pops_, CallRecord::Outcome::kUnknown, &CallRecord::outcome);
     for (const Change* change : history.changes(items_)) {
@@ -189,7 +200,8 @@ class ClaimWorkload final : public HoldWorkload {
       const Change& before = *history.find(change->key, change->revision - 1);
       const auto completes = [&before](const Ending& completion) { return completion.token == before.revision; };
       if (is_claimed(history, before, change->revision - 1)) {
-        if (!change->deleted || std::ranges::none_of(completions_, completes))
+        if ((!change->deleted || std::ranges::none_of(completions_, completes)) &&
+            !returned_before_restore(history, before))
           sim_.journal.violation("item " + before.value + " was taken while it was claimed");
       } else if (change->deleted) {
         if (!history.range(claims_, change->revision).empty()) sim_.journal.count("pop beside a claim");
